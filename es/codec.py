@@ -20,7 +20,7 @@ import msgpack
 
 from es.errors import EsError, RemoteProtocolError
 from es.limits import BATCH_BYTES_MAX, BATCH_ENTRIES_MAX
-from es.safe_msgpack import unpack_whole
+from es.safe_msgpack import unpack_single_value
 
 FORMAT = 1
 GENESIS_HASH = bytes(32)
@@ -123,7 +123,7 @@ class BatchBuilder:
         self.ts_us = ts_us
         self.entries: list[LogEntry] = []
         self.bytes = 0
-        self._packed: list[bytes] = []
+        self._encoded_entries: list[bytes] = []
 
     @property
     def last_seq(self) -> int:
@@ -135,7 +135,7 @@ class BatchBuilder:
         entry = LogEntry(len(self.entries), application, *event)
         packed_bytes: bytes = _pack(entry)
         self.entries.append(entry)
-        self._packed.append(packed_bytes)
+        self._encoded_entries.append(packed_bytes)
         self.bytes += len(packed_bytes)
         return entry
 
@@ -149,11 +149,11 @@ class BatchBuilder:
         stored_events = []
         try:
             for event in events:
-                fields = _as_stored(event)
+                fields = _normalize_event(event)
                 entry = new_tuple(LogEntry, (len(entries), application) + fields)  # noqa: RUF005 - faster
                 packed_bytes: bytes = _pack(entry)
                 entries.append(entry)
-                self._packed.append(packed_bytes)
+                self._encoded_entries.append(packed_bytes)
                 self.bytes += len(packed_bytes)
                 stored_events.append(fields)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
@@ -175,19 +175,21 @@ class BatchBuilder:
 
     def truncate(self, count: int) -> None:
         """Remove all but the first `count` entries."""
-        self.bytes -= sum(map(len, self._packed[count:]))
-        del self.entries[count:], self._packed[count:]
+        self.bytes -= sum(map(len, self._encoded_entries[count:]))
+        del self.entries[count:], self._encoded_entries[count:]
 
     def seal(self) -> Batch:
         """Encode the header and return the finished batch."""
         assert self.entries, "cannot seal an empty batch"
         header: bytes = _pack((FORMAT, self.epoch, self.first_seq, self.prev_hash, self.ts_us))
         # The entries are already encoded. Replace the header's array marker, for five fields, with one for six.
-        data = b"".join((_SIX_FIELD_ARRAY_HEADER, header[1:], _array_header(len(self.entries)), *self._packed))
+        data = b"".join(
+            (_SIX_FIELD_ARRAY_HEADER, header[1:], _pack_array_header(len(self.entries)), *self._encoded_entries)
+        )
         return _make_batch(self.epoch, self.first_seq, self.prev_hash, self.ts_us, tuple(self.entries), data)
 
 
-def _as_stored(event: Sequence[Any]) -> StoredEvent:
+def _normalize_event(event: Sequence[Any]) -> StoredEvent:
     """Return the event as it would be read back. Raise TypeError or ValueError if the log does not allow it."""
     type_, version, actor, request_id, body = event
     if not (type(type_) is type(actor) is str and type(version) is int and type(request_id) in _REQUEST_IDS):
@@ -243,7 +245,7 @@ def _make_batch(
 _SIX_FIELD_ARRAY_HEADER = b"\x96"
 
 
-def _array_header(length: int) -> bytes:
+def _pack_array_header(length: int) -> bytes:
     # msgpack's markers: fixarray for up to 15 items, and array 16 otherwise.
     return bytes((0x90 | length,)) if length < 16 else b"\xdc" + length.to_bytes(2, "big")
 
@@ -265,7 +267,7 @@ def decode_batch(data: bytes) -> Batch:
     if len(data) > BATCH_BYTES_MAX + 2048:  # earlier releases accepted up to 1 MiB + 1 KiB
         raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
-        format_version, epoch, first_seq, prev_hash, ts_us, raw_entries = unpack_whole(data)
+        format_version, epoch, first_seq, prev_hash, ts_us, raw_entries = unpack_single_value(data)
         entries = tuple(map(LogEntry._make, raw_entries))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"not a batch: {error}") from None
@@ -284,21 +286,21 @@ def decode_batch(data: bytes) -> Batch:
     return _make_batch(epoch, first_seq, prev_hash, ts_us, entries, data)
 
 
-def stamp_of(data: bytes) -> BatchStamp:
+def decode_stamp(data: bytes) -> BatchStamp:
     """Return the epoch, sequence range and hash of a trusted batch, decoding only its header.
 
     Raise `RemoteProtocolError` if the header is malformed.
     """
-    epoch, first_seq, _, event_count = _header_of(data)
+    epoch, first_seq, _, event_count = _decode_header(data)
     return BatchStamp(epoch, first_seq, first_seq + event_count - 1, sha256(data).digest())
 
 
-def prev_hash_of(data: bytes) -> bytes:
+def decode_prev_hash(data: bytes) -> bytes:
     """Return `prev_hash` of a trusted batch, decoding only its header. Raise `RemoteProtocolError` if malformed."""
-    return _header_of(data)[2]
+    return _decode_header(data)[2]
 
 
-def _header_of(data: bytes) -> tuple[int, int, bytes, int]:
+def _decode_header(data: bytes) -> tuple[int, int, bytes, int]:
     """Decode only a batch's header and return (epoch, first_seq, prev_hash, number of events)."""
     unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=HEADER_BYTES_MAX)
     unpacker.feed(data[:HEADER_BYTES_MAX])
@@ -315,13 +317,13 @@ def is_canonical(batch: Batch) -> bool:
 
     Only log verification checks this. `decode_batch` skips it because batches built by a primary are always canonical.
     """
-    if not all(_is_plain(entry) for entry in batch.entries):
+    if not all(_has_only_plain_data(entry) for entry in batch.entries):
         return False
     encoded_bytes: bytes = _pack((FORMAT, batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries))
     return encoded_bytes == batch.data
 
 
-def _is_plain(entry: LogEntry) -> bool:
+def _has_only_plain_data(entry: LogEntry) -> bool:
     """Return whether the entry's fields have the right types and its body has no float, map or extension type."""
     _, application, type_, version, actor, request_id, body = entry
     if not (

@@ -30,7 +30,7 @@ DISK_REFUSES: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.
 
 
 @contextmanager
-def naming(path: Path) -> Iterator[None]:
+def attach_path_to_errors(path: Path) -> Iterator[None]:
     """Attach `path` to any `OSError` raised in the block. Write and flush errors carry no file name by themselves."""
     try:
         yield

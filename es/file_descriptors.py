@@ -24,7 +24,7 @@ T = TypeVar("T")
 _limit_lock = Lock()
 
 
-def keep_reserve() -> int:
+def reserve_descriptors() -> int:
     """Set the soft file descriptor limit to the host's maximum minus `RESERVED`.
 
     Return the number of descriptors available outside the reserve. It is below 1 if the host allows no more than the
@@ -37,12 +37,12 @@ def keep_reserve() -> int:
 
 
 def available_descriptors() -> int:
-    """Return what `keep_reserve` would return, without changing the limit."""
+    """Return what `reserve_descriptors` would return, without changing the limit."""
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     return (DESCRIPTORS_MAX if hard_limit == resource.RLIM_INFINITY else min(hard_limit, DESCRIPTORS_MAX)) - RESERVED
 
 
-def with_reserve(act: Callable[[], T]) -> T:
+def call_with_spare_descriptors(act: Callable[[], T]) -> T:
     """Call `act` and return its result. If it runs out of file descriptors, retry with the soft limit raised."""
     try:
         return act()
@@ -63,4 +63,4 @@ def with_reserve(act: Callable[[], T]) -> T:
 
 def open_file(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:
     """Open a file like `os.open`, using a reserved file descriptor if no other is free."""
-    return with_reserve(lambda: os.open(path, flags, mode))
+    return call_with_spare_descriptors(lambda: os.open(path, flags, mode))

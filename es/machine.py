@@ -135,7 +135,7 @@ class Machine(Protocol):
         ...
 
 
-def pair_evolver(machine: Machine) -> Callable[[Any, Event, Event, int, int], bool] | None:
+def get_evolve_pair(machine: Machine) -> Callable[[Any, Event, Event, int, int], bool] | None:
     """Return a machine's optional method `evolve_pair(self, first, second, seq, ts_us)`, unbound, or None.
 
     The kernel offers it two consecutive events of one request, the first of which is event `seq`. It either applies

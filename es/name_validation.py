@@ -63,24 +63,24 @@ def clean_text(text: str) -> str:
 
     Line breaks and special spaces become plain spaces, and invisible characters are dropped.
     """
-    text = composed(text).strip()
+    text = normalize_nfc(text).strip()
     if is_name(text):
         return text
     line = _INVISIBLE.sub("", " ".join(text.split()))
     visible = without_invisible("".join(char for char in line if char.isprintable() or char in "\u200c\u200d"))
     # An accent needs a letter before it.
-    return composed("".join(dropwhile(lambda char: category(char)[0] in "MZ", visible))).strip()
+    return normalize_nfc("".join(dropwhile(lambda char: category(char)[0] in "MZ", visible))).strip()
 
 
 def is_name(value: str) -> bool:
-    """Return whether `value` is a valid name. `name_fault` explains why a name is invalid."""
+    """Return whether `value` is a valid name. `find_name_error` explains why a name is invalid."""
     if not value.isprintable():
-        return name_fault(value) is None
+        return find_name_error(value) is None
     is_plain = 0 < len(value) <= TEXT_CHARS_MAX and value.strip(" ") == value
-    return is_plain and (value.isascii() or not _ABOVE_LATIN.search(value) or _spelling_fault(value) is None)
+    return is_plain and (value.isascii() or not _ABOVE_LATIN.search(value) or _find_spelling_error(value) is None)
 
 
-def name_fault(value: str) -> str | None:
+def find_name_error(value: str) -> str | None:
     """Return why `value` is not a valid name, or None if it is. The message is meant to follow a field name.
 
     A valid name is not empty, too long or padded with spaces, does not start with a combining mark, and is in
@@ -93,10 +93,10 @@ def name_fault(value: str) -> str | None:
     invisible = next((char for char in without_joiners(value) if not char.isprintable()), None)
     if invisible is not None:
         return f"{NAME_RULE} ({_describe_char(invisible)} is not printable)"
-    return _spelling_fault(value)
+    return _find_spelling_error(value)
 
 
-def _spelling_fault(value: str) -> str | None:
+def _find_spelling_error(value: str) -> str | None:
     """Return why a printable string is still not a valid name, or None if it is valid."""
     if invisible := _INVISIBLE.search(value):
         return f"{NAME_RULE} ({_describe_char(invisible.group())} is not printable)"
@@ -109,7 +109,7 @@ def _describe_char(char: str) -> str:
     return f"U+{ord(char):04X} {name(char, '')}".rstrip()
 
 
-def is_plain(value: str) -> bool:
+def is_filename_safe(value: str) -> bool:
     """Return whether a name is safe in file names, endpoints and commands.
 
     It may contain only ASCII letters, digits and `-_.`, and must not start with a dot.
@@ -119,12 +119,12 @@ def is_plain(value: str) -> bool:
     )  # fmt: skip
 
 
-def composed(text: str) -> str:
+def normalize_nfc(text: str) -> str:
     """Normalize user input to NFC, as required for new names. Keyboards and files may produce other forms."""
     return text if text.isascii() else normalize("NFC", text)
 
 
-def plain(text: str) -> str:
+def fold_for_search(text: str) -> str:
     """Return `text` case-folded and without accents, for searching."""
     if text.isascii():
         return text.lower()

@@ -30,7 +30,7 @@ def use_idle_priority() -> None:
             os.nice(19)
 
 
-def pause_after(work_s: float, log_file: Path) -> float:
+def throttle_delay_s(work_s: float, log_file: Path) -> float:
     """Return how long to pause after `work_s` of background work: 0 unless a server is writing to `log_file`."""
     try:
         is_active = abs(time.time() - log_file.stat().st_mtime) < ACTIVE_S
@@ -49,7 +49,7 @@ def throttle_while_written(log_file: Path) -> None:
     """
 
     def pause(_number: int, _frame: FrameType | None) -> None:
-        if pause_s := pause_after(WORK_S, log_file):
+        if pause_s := throttle_delay_s(WORK_S, log_file):
             time.sleep(pause_s)
 
     signal.signal(signal.SIGPROF, pause)

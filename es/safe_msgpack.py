@@ -11,7 +11,7 @@ from typing import Any
 import msgpack
 
 
-def check_whole(data: bytes) -> None:
+def check_single_value(data: bytes) -> None:
     """Check that `data` is exactly one msgpack value, without decoding it. Raise `ValueError` otherwise."""
     unpacker = msgpack.Unpacker(max_buffer_size=max(len(data), 1))
     unpacker.feed(data)
@@ -23,11 +23,11 @@ def check_whole(data: bytes) -> None:
         raise ValueError("trailing bytes after the msgpack value")
 
 
-def unpack_whole(data: bytes) -> Any:
+def unpack_single_value(data: bytes) -> Any:
     """Decode one msgpack value, with arrays as tuples. Only empty maps are allowed.
 
     Raise `ValueError`, and no other exception, for invalid input. The result may be nested as deeply as msgpack allows,
     so printing or comparing it can exceed Python's recursion limit.
     """
-    check_whole(data)
+    check_single_value(data)
     return msgpack.unpackb(data, use_list=False, max_map_len=0)

@@ -63,7 +63,7 @@ class _MovedModuleLoader:
         elif self._new_spec.submodule_search_locations is None:
             sys.modules[module.__name__] = _import_with_old_names(self._new_spec.name)
         else:
-            vars(module)["__getattr__"] = lambda name: self._attribute(module.__name__, name)
+            vars(module)["__getattr__"] = lambda name: self._resolve_attribute(module.__name__, name)
 
     def get_code(self, name: str) -> CodeType | None:
         """Return the current module's code, for `python -m`."""
@@ -71,7 +71,7 @@ class _MovedModuleLoader:
         code: CodeType | None = loader.get_code(self._new_spec.name)
         return code
 
-    def _attribute(self, package: str, name: str) -> Any:
+    def _resolve_attribute(self, package: str, name: str) -> Any:
         old_path = f"{package}.{name}"
         if old_path in _module_table(package, "MOVED"):
             return import_module(old_path)

@@ -34,15 +34,15 @@ class ExternalLogBackup(BackupRole):
         """
         node = self.node
         is_behind = self.matched is None or self.primary_head_seq > node.commit_seq
-        is_silent = self.silent_us(now_us) >= 2 * node.timing.beacon_us
-        if (is_behind or is_silent) and self._fetch_us is None and self._has_buffer_space:
+        is_silent = self.primary_silence_us(now_us) >= 2 * node.timing.beacon_us
+        if (is_behind or is_silent) and self._fetch_sent_us is None and self._has_buffer_space:
             self._fetch(node.chain.head, now_us)
         if is_silent and now_us >= self._next_broadcast_us:
             self._next_broadcast_us = now_us + node.timing.beacon_us
-            commit_head = node.chain.end_at_or_below(node.commit_seq)
-            node.tell(ENGINE.node, Ack(node.cluster_id, node.epoch, node.me, commit_head.seq, commit_head.hash))
-        if node.lagging:
-            self._commit(now_us)
+            commit_head = node.chain.boundary_at_or_before(node.commit_seq)
+            node.send_to_peer(ENGINE.node, Ack(node.cluster_id, node.epoch, node.me, commit_head.seq, commit_head.hash))
+        if node.has_unapplied_commits:
+            self._advance_commit_point(now_us)
         node.save_commit_if_idle(now_us)
 
     def lacks_primary(self, now_us: int, patience_us: int) -> bool:
@@ -51,11 +51,11 @@ class ExternalLogBackup(BackupRole):
         Call this after a reply from the external log. While a fetch is outstanding the answer is unknown, and False is
         returned.
         """
-        return self._fetch_us is None and (self.is_left or self.silent_us(now_us) >= patience_us)
+        return self._fetch_sent_us is None and (self.is_left or self.primary_silence_us(now_us) >= patience_us)
 
-    def unanswered_us(self, now_us: int) -> int:
+    def fetch_wait_us(self, now_us: int) -> int:
         """Return how long the outstanding fetch from the external log has waited for a reply, or 0 if there is none."""
-        return 0 if self._fetch_us is None else now_us - self._fetch_us
+        return 0 if self._fetch_sent_us is None else now_us - self._fetch_sent_us
 
     def on_beacon(self, beacon: Beacon, now_us: int) -> None:
         """Record that the primary is alive, along with its commit point and log time."""
@@ -63,8 +63,8 @@ class ExternalLogBackup(BackupRole):
         self.heard_us = now_us
         self.primary_head_seq = beacon.commit_seq
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
-        self._pass_log_time(beacon)
-        self._note_caught_up(now_us)
+        self._advance_log_time(beacon)
+        self._record_if_caught_up(now_us)
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
         """Store the batches that the external log returned for a fetch.
@@ -72,13 +72,13 @@ class ExternalLogBackup(BackupRole):
         `answer.after_seq` is the last batch boundary in the external log at or before the requested event.
         """
         node = self.node
-        if self._fetch_us is None:
-            node.ignore("fetched batches do not fit")
+        if self._fetch_sent_us is None:
+            node.count_ignored("fetched batches do not fit")
             return
         # Heartbeats pass through the engine, so silence during its outage says nothing about the primary.
-        if self.unanswered_us(now_us) >= node.timing.grace_us:
+        if self.fetch_wait_us(now_us) >= node.timing.grace_us:
             self.heard_us = now_us
-        self._fetch_us = None
+        self._fetch_sent_us = None
         if node.chain.hash_at(answer.after_seq) != answer.hash:
             self._halt_on_divergence(answer.after_seq)
             return
@@ -86,11 +86,11 @@ class ExternalLogBackup(BackupRole):
         super().on_batches(answer, now_us)
         if node.chain.head.epoch != epoch:
             node.last_ts_us = node.chain.head.ts_us  # discard log time taken from the deposed primary's beacons
-        self._note_caught_up(now_us)
+        self._record_if_caught_up(now_us)
         if answer.commit_seq == answer.head_seq < node.commit_seq:  # the engine's log ends before the commit point
             self._restore_lost_batches(answer.commit_seq)
 
-    def _note_caught_up(self, now_us: int) -> None:
+    def _record_if_caught_up(self, now_us: int) -> None:
         if self.primary_head_seq <= self.node.commit_seq:
             self.level_us = now_us
 
@@ -100,15 +100,15 @@ class ExternalLogBackup(BackupRole):
         Other servers may do the same concurrently.
         """
         node = self.node
-        for count, batch in enumerate(node.chain.after(end_seq)):
+        for count, batch in enumerate(node.chain.batches_after(end_seq)):
             if count == TAIL_BATCHES_MAX or batch.last_seq > node.commit_seq:
                 return
             node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
     def _fetch(self, after_head: LogHead, now_us: int) -> None:
         node = self.node
-        self._fetch_us, self._fetch_position = now_us, node.chain.end_at_or_below(node.commit_seq)
-        node.tell(
+        self._fetch_sent_us, self._fetch_position = now_us, node.chain.boundary_at_or_before(node.commit_seq)
+        node.send_to_peer(
             ENGINE.node,
             Fetch(node.cluster_id, node.epoch, node.me, self._fetch_position.seq, self._fetch_position.hash),
         )

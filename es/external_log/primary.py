@@ -59,7 +59,7 @@ class ExternalLogPrimary(PrimaryRole):
         else:
             self._next_beacon_us = now.boot_us + self.node.timing.beacon_us
 
-    def _change_in_sync(self, now_us: int) -> None:
+    def _request_in_sync_change(self, now_us: int) -> None:
         """Disable changes to the set of in-sync servers, because commits wait only for the external log."""
 
     def _seek_successor(self, now: ClockReading) -> None:

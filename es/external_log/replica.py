@@ -6,13 +6,13 @@ rejects all others. The server whose batch starts an epoch is the primary of tha
 The replica treats the engine as a peer named ENGINE that uses the same messages as a server. The engine handles these
 effects in order:
 
-    Publish(Frame)        Append the batch. The reply is Ack if the batch is now in the log, or Outdated if another
+    PublishFrame          Append the batch. The reply is Ack if the batch is now in the log, or Outdated if another
                           batch has its position or its predecessor is missing. After Outdated, all frames are
                           dropped until the next Fetch.
-    Tell(ENGINE, Fetch)   Read after an event. The reply is Batches, starting from the engine's last batch boundary
+    SendMessage(Fetch)    Read after an event. The reply is Batches, starting from the engine's last batch boundary
                           at or before that event.
-    Tell(ENGINE, other)   Broadcast the message to all other servers.
-    Emit(Beacon)          Broadcast the beacon to all other servers.
+    SendMessage(other)    Broadcast the message to all other servers.
+    EmitBeacon            Broadcast the beacon to all other servers.
 
 A batch commits when both this server's disk and the engine have stored it. A batch that the engine never accepted is
 truncated when another batch takes its position, or when this server claims the next epoch. No client has received a
@@ -42,7 +42,7 @@ from es.log.base import EventLog
 from es.machine import Machine
 from es.replication.clock_reading import ClockReading
 from es.replication.fold import Fold
-from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, members
+from es.replication.messages import ENGINE, Ack, Batches, Beacon, Leaving, Message, Outdated, Register, sorted_members
 from es.replication.replica import Replica
 from es.replication.timing import Timing
 
@@ -82,7 +82,7 @@ class ExternalLogReplica(Replica):
         self.engine_copies = copies
         self.node.register = None  # it may come from a witness, or from a claim that failed
         self.trouble: str | None = None
-        self._confirmed_seq = 1
+        self._peer_commit_seq = 1
         """The highest commit point reported by another server.
 
         It is at least 1, so that no server becomes primary with an empty log, whose events may have been lost.
@@ -102,7 +102,7 @@ class ExternalLogReplica(Replica):
             self.leading.engine_copies = copies
 
     @property
-    def has_engine(self) -> bool:
+    def is_engine_responding(self) -> bool:
         """Whether the external log service (the engine) is responding."""
         return self.trouble is None
 
@@ -113,25 +113,25 @@ class ExternalLogReplica(Replica):
         before it becomes primary.
         """
         node = self.node
-        return node.register is not None and not node.lagging and self.lag_us(now) < node.timing.grace_us
+        return node.register is not None and not node.has_unapplied_commits and self.lag_us(now) < node.timing.grace_us
 
-    def waits_for(self, now: ClockReading) -> str | None:
+    def blocked_reason(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this server cannot make progress, or None if it can."""
         grace_us, backup_role = self.node.timing.grace_us, self.following
         cause = self.trouble or "cause unknown"
         if backup_role is None:
-            is_blocked = self.speaks(now) and self.uncommitted_us(now) >= grace_us
+            is_blocked = self.may_send_heartbeats(now) and self.commit_wait_us(now) >= grace_us
             if is_blocked:
                 return UNCONFIRMED.format(trouble=cause)
-            return None if self.has_engine else UNAVAILABLE.format(trouble=cause)
-        if backup_role.silent_us(now.boot_us) < grace_us:
+            return None if self.is_engine_responding else UNAVAILABLE.format(trouble=cause)
+        if backup_role.primary_silence_us(now.boot_us) < grace_us:
             return None
-        if backup_role.unanswered_us(now.boot_us) >= grace_us:
+        if backup_role.fetch_wait_us(now.boot_us) >= grace_us:
             return UNANSWERED.format(trouble=cause)
         if self.node.commit_seq == 0:
             return EMPTY
-        if self.node.commit_seq < self._confirmed_seq:
-            return FORGOTTEN.format(here=self.node.commit_seq, there=self._confirmed_seq)
+        if self.node.commit_seq < self._peer_commit_seq:
+            return FORGOTTEN.format(here=self.node.commit_seq, there=self._peer_commit_seq)
         return "no server has become primary yet"
 
     # -- messages
@@ -142,7 +142,7 @@ class ExternalLogReplica(Replica):
             case Ack(member=member) if member == ENGINE:
                 super()._dispatch(message, sender, now)
             case Ack():  # another server's commit point, which it broadcasts while there is no primary
-                self._confirmed_seq = max(self._confirmed_seq, message.durable_seq)
+                self._peer_commit_seq = max(self._peer_commit_seq, message.durable_seq)
             case Outdated(_, epoch) if self.leading is not None and epoch == node.epoch:
                 self._become_backup(now)  # the engine rejected a batch, so another server may have taken over
             case Batches() if backup_role is not None:
@@ -152,7 +152,7 @@ class ExternalLogReplica(Replica):
             case Leaving(_, epoch) if backup_role is not None and (epoch, sender) == (node.epoch, backup_role.primary):
                 backup_role.is_left = True
             case _:
-                node.ignore("not for a data node")
+                node.count_ignored("not for a data node")
 
     def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
         """Become a backup of the server that sent this heartbeat (`Beacon`), unless its epoch is stale.
@@ -161,9 +161,9 @@ class ExternalLogReplica(Replica):
         """
         node, register = self.node, beacon.register
         if register.epoch < max(node.epoch, node.chain.head.epoch):
-            node.ignore("stale epoch")
+            node.count_ignored("stale epoch")
             return
-        self._confirmed_seq = max(self._confirmed_seq, beacon.commit_seq)
+        self._peer_commit_seq = max(self._peer_commit_seq, beacon.commit_seq)
         if self.leading is not None:
             self._become_backup(now)
         if register != node.register:
@@ -182,7 +182,12 @@ class ExternalLogReplica(Replica):
             return
         is_vacant = backup_role.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
         # If a peer has committed more, the engine has lost events, and taking over now would lose them for good.
-        if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
+        if (
+            is_vacant
+            and node.commit_seq >= self._peer_commit_seq
+            and not node.has_unapplied_commits
+            and self.may_send_heartbeats(now)
+        ):
             self._claim_next_epoch(backup_role, now)
 
     # -- failover and handover
@@ -191,14 +196,14 @@ class ExternalLogReplica(Replica):
         """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
         if backup_role.primary is None:
-            self._cause = "start"
+            self._promotion_cause = "start"
         else:
-            self._cause = "switchover" if backup_role.is_left else "failover"
-        self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
+            self._promotion_cause = "switchover" if backup_role.is_left else "failover"
+        self._primary_silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
         if node.chain.head.seq > node.commit_seq:  # batches that the engine never accepted, so no client has seen
             node.truncate_after(node.commit_seq)
             node.persist(now.boot_us, truncate_after=node.commit_seq)
-        in_sync = members(node.me, ENGINE)
+        in_sync = sorted_members(node.me, ENGINE)
         self._adopt(Register(node.cluster_id, node.chain.head.epoch + 1, node.me, in_sync, 0, node.life), now)
         self.following = None
         self._change_role("the engine's log has no primary")
@@ -216,16 +221,16 @@ class ExternalLogReplica(Replica):
         """Become a backup, because another server is or may be primary."""
         self._change_role("another epoch began")
         self.leading = None
-        self.node.drop_speculation()
+        self.node.discard_uncommitted_state()
         self.following = ExternalLogBackup(self.node, now.boot_us)
 
-    def _hand_over(self, now: ClockReading) -> None:
+    def _continue_handover(self, now: ClockReading) -> None:
         """Step down once no request is in flight, or cancel the handover if that takes too long."""
         primary_role = self.leading
         if primary_role is not None and primary_role.heir is not None:
             self._step_down(primary_role.heir, now)
         elif primary_role is not None and primary_role.leaves and now.boot_us >= self._handover_deadline_us:
-            primary_role.stay()
+            primary_role.cancel_handover()
 
     # -- witness steps, which do not apply
 

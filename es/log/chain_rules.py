@@ -15,7 +15,7 @@ def head_of(batch: Batch) -> LogHead:
     return LogHead(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
 
 
-def broken_link(head: LogHead, batch: Batch) -> str | None:
+def find_link_error(head: LogHead, batch: Batch) -> str | None:
     """Return the reason why `batch` cannot follow `head`, or None if it can (I2, I3, R13).
 
     Epochs and timestamps may repeat but must not decrease.
@@ -31,10 +31,10 @@ def broken_link(head: LogHead, batch: Batch) -> str | None:
     return None
 
 
-def extend(head: LogHead, batches: Sequence[Batch]) -> LogHead:
+def head_after_append(head: LogHead, batches: Sequence[Batch]) -> LogHead:
     """Return the head after appending `batches`. Raise `AssertionError` if a batch does not continue the chain."""
     for batch in batches:
-        link_error = broken_link(head, batch)
+        link_error = find_link_error(head, batch)
         assert link_error is None, link_error
         head = head_of(batch)
     return head
@@ -47,7 +47,7 @@ class CachedLogState(NamedTuple):
     commit_seq: int = 0
     records: Mapping[str, bytes] = MappingProxyType({})
 
-    def after(self, write: LogWrite, kept: LogHead) -> CachedLogState:
+    def after_write(self, write: LogWrite, kept: LogHead) -> CachedLogState:
         """Return the cached state as it will be after `write`.
 
         `kept` is the end of the log after any truncation that the write requests, and before its batches are appended.
@@ -55,7 +55,7 @@ class CachedLogState(NamedTuple):
         committed that the log does not contain.
         """
         assert kept.seq >= self.commit_seq, f"truncating to seq {kept.seq} below the commit point {self.commit_seq}"
-        head = extend(kept, write.batches)
+        head = head_after_append(kept, write.batches)
         commit_seq = self.commit_seq if write.commit_seq is None else max(self.commit_seq, write.commit_seq)
         assert commit_seq <= head.seq, f"committing seq {commit_seq} past the head {head.seq}"
         records = {**self.records, **dict(write.records)} if write.records else self.records

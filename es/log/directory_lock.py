@@ -23,7 +23,7 @@ class DirectoryLock:
     def __init__(self, path: Path) -> None:
         """Acquire the lock without waiting. Raise `LogInUse`, naming the holder's process id, if it is taken."""
         self._fd = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-        if not is_taken(self._fd, 0.0):
+        if not try_lock(self._fd, 0.0):
             holder = os.pread(self._fd, 32, 0).decode(errors="replace").strip() or "unknown"
             self.release()
             raise LogInUse(f"{path} is in use by process {holder}") from None
@@ -37,7 +37,7 @@ class DirectoryLock:
             self._fd = -1
 
 
-def is_taken(descriptor: int, within_s: float) -> bool:
+def try_lock(descriptor: int, within_s: float) -> bool:
     """Try for up to `within_s` seconds to lock an open file or directory exclusively. Return True on success."""
     deadline_s = time.monotonic() + within_s
     while True:
@@ -51,7 +51,7 @@ def is_taken(descriptor: int, within_s: float) -> bool:
             return True
 
 
-def holder_of(path: Path) -> int | None:
+def lock_holder_pid(path: Path) -> int | None:
     """Return the id of the process that holds a directory's lock.
 
     Return None if there is no holder, or if it belongs to another user and cannot be inspected. The id in the lock file
@@ -68,7 +68,7 @@ def holder_of(path: Path) -> int | None:
     return None
 
 
-def is_free(path: Path) -> bool:
+def is_unlocked(path: Path) -> bool:
     """Return True only if no process holds a directory's lock.
 
     Return False if the lock file names another user's process, which cannot be inspected.
@@ -80,4 +80,4 @@ def is_free(path: Path) -> bool:
         return False
     except (OSError, ValueError):
         return True
-    return holder_of(path) is None
+    return lock_holder_pid(path) is None

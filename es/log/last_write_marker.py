@@ -29,7 +29,7 @@ class LastWriteMarker:
         """Open the file in the log directory `path`, creating it if necessary. Raise `OSError` on failure."""
         self._fd = os.open(path / LAST_WRITE_FILE, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
-    def note(self, number: int) -> None:
+    def save_write_count(self, number: int) -> None:
         """Record that the log has completed `number` durable writes.
 
         Errors are ignored: an outdated counter can miss a lost write, but never reports an intact log as damaged.
@@ -42,7 +42,7 @@ class LastWriteMarker:
         os.close(self._fd)
 
 
-def last_write(path: Path) -> int:
+def read_write_count(path: Path) -> int:
     """Return the write counter stored in the log directory `path`, or 0 if it is missing or invalid."""
     try:
         content = (path / LAST_WRITE_FILE).read_bytes()

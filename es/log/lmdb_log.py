@@ -37,14 +37,14 @@ import lmdb
 import lmdb.verify
 import msgpack
 
-from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, stamp_of
+from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, decode_stamp
 from es.durable_files import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
 from es.file_descriptors import open_file
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
-from es.log.chain_rules import CachedLogState, broken_link, head_of
+from es.log.chain_rules import CachedLogState, find_link_error, head_of
 from es.log.directory_lock import DirectoryLock
-from es.log.last_write_marker import LAST_WRITE_FILE, LastWriteMarker, last_write
+from es.log.last_write_marker import LAST_WRITE_FILE, LastWriteMarker, read_write_count
 
 FORMAT = b"1"
 DATA_FILE = "data.mdb"
@@ -93,7 +93,7 @@ class LmdbLog(EventLog):
             path.mkdir(mode=0o700, parents=True, exist_ok=True)
             lock = DirectoryLock(path)
             try:
-                _build(path, identity)
+                _create_empty_log(path, identity)
             finally:
                 lock.release()
             for directory in (path, *parents):
@@ -116,7 +116,7 @@ class LmdbLog(EventLog):
             raise LogMissing(f"there is no log in {path}")
         file_bytes = data.stat().st_size
         if file_bytes == 0:  # LMDB would silently initialize a new database
-            raise damage_in(path, f"{DATA_FILE} is empty")
+            raise log_damaged_error(path, f"{DATA_FILE} is empty")
         lock = None
         try:
             lock = None if readonly else DirectoryLock(path)
@@ -132,22 +132,22 @@ class LmdbLog(EventLog):
         """Initialize the log; call `create` or `open` instead of this constructor. `lock` is None for a reader."""
         self._path = path
         self._environment = environment
-        self._lock = lock
+        self._directory_lock = lock
         self._closed = False
-        self._failure: str | None = None
+        self._write_failure: str | None = None
         # No read transaction may be open while the map is resized. Reads hold this lock briefly; commits do not take
         # it.
         self._map_lock = threading.Lock()
-        durable_writes = last_write(path)  # read first, because a concurrent writer may advance it
+        durable_writes = read_write_count(path)  # read first, because a concurrent writer may advance it
         try:
             self._open_databases()
-            self._durable = self._load()
-            self._writes = self._stored_writes()
-            if self._writes < durable_writes:  # LMDB silently serves its previous state if the newest is damaged
-                raise self._damage_error(f"it contains only {self._writes} of {durable_writes} durable writes")
+            self._cached_state = self._load_state()
+            self._write_count = self._load_write_count()
+            if self._write_count < durable_writes:  # LMDB silently serves its previous state if the newest is damaged
+                raise self._damage_error(f"it contains only {self._write_count} of {durable_writes} durable writes")
             if lock is not None:
                 self._preallocate_map()
-            self._last_write = None if lock is None else LastWriteMarker(path)
+            self._last_write_marker = None if lock is None else LastWriteMarker(path)
         except BaseException:
             environment.close()
             raise
@@ -166,43 +166,43 @@ class LmdbLog(EventLog):
         return self._current_state().records.get(name)
 
     def write(self, write: LogWrite) -> LogHead:
-        assert self._lock is not None, "cannot write to a log that was opened read-only"
-        if self._failure is not None:  # after a failed flush, the disk's contents are unknown and a retry is unsafe
-            raise LogWriteFailed(self._failure)
-        retained_head = self._head_at(write.truncate_after)
-        new_state = self._durable.after(write, retained_head)
+        assert self._directory_lock is not None, "cannot write to a log that was opened read-only"
+        if self._write_failure is not None:  # the disk's contents are unknown, so a retry is unsafe
+            raise LogWriteFailed(self._write_failure)
+        retained_head = self._head_after_truncation(write.truncate_after)
+        new_state = self._cached_state.after_write(write, retained_head)
         while True:
             try:
                 self._commit(write, retained_head, new_state)
             except lmdb.MapFullError as error:
-                self._grow(error, write)
+                self._grow_map(error, write)
             except lmdb.Error as error:
-                raise self._fail(error) from error
+                raise self._record_write_failure(error) from error
             else:
-                self._durable = new_state
-                self._writes += 1
-                if self._last_write is not None:
-                    self._last_write.note(self._writes)
+                self._cached_state = new_state
+                self._write_count += 1
+                if self._last_write_marker is not None:
+                    self._last_write_marker.save_write_count(self._write_count)
                 return new_state.head
 
     def batch_at(self, seq: int) -> Batch | None:
-        item = self._item_at(seq)
+        item = self._raw_batch_at(seq)
         if item is None:
             return None
         batch = self._decode(*item)
         return batch if seq <= batch.last_seq else None
 
     def stamp_at(self, seq: int) -> BatchStamp | None:
-        item = self._item_at(seq)
+        item = self._raw_batch_at(seq)
         if item is None:
             return None
-        batch_stamp = self._decode_and_verify(stamp_of, *item)
+        batch_stamp = self._decode_and_verify(decode_stamp, *item)
         return batch_stamp if seq <= batch_stamp.last_seq else None
 
-    def _item_at(self, seq: int) -> tuple[bytes, bytes] | None:
+    def _raw_batch_at(self, seq: int) -> tuple[bytes, bytes] | None:
         if seq < 1:
             return None
-        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
+        with self._read_transaction() as txn, txn.cursor(self._batches_db) as cursor:
             return cursor.item() if _seek(cursor, seq) else None
 
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
@@ -210,7 +210,7 @@ class LmdbLog(EventLog):
         while chunk := self._read_chunk(max(from_seq, 1), batch):
             for item in chunk:
                 next_batch = self._decode(*item)
-                if batch is not None and (link_error := broken_link(head_of(batch), next_batch)):
+                if batch is not None and (link_error := find_link_error(head_of(batch), next_batch)):
                     raise self._damage_error(link_error)
                 batch = next_batch
                 yield batch
@@ -218,7 +218,7 @@ class LmdbLog(EventLog):
     def find_batches(self, text: bytes, last_seq: int) -> list[Batch]:
         """Return the batches that begin by `last_seq` and whose encoding contains `text`. No other batch is decoded."""
         found = []
-        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
+        with self._read_transaction() as txn, txn.cursor(self._batches_db) as cursor:
             for key, value in cursor:
                 if _first_seq(key) > last_seq:
                     break
@@ -228,10 +228,10 @@ class LmdbLog(EventLog):
 
     def bytes_used(self) -> int:
         with self._read_transaction() as txn:
-            stat = txn.stat(self._batches)
+            stat = txn.stat(self._batches_db)
         return stat["psize"] * (stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"])
 
-    def newest_write(self) -> int:
+    def last_transaction_id(self) -> int:
         """Return the id of the last LMDB commit that readers can see, or 0 if the log is closed. Cheap to poll."""
         if self._closed:
             return 0
@@ -244,15 +244,15 @@ class LmdbLog(EventLog):
             if not self._closed:
                 self._closed = True
                 self._environment.close()
-                if self._last_write is not None:
-                    self._last_write.close()
-                if self._lock is not None:
-                    self._lock.release()
+                if self._last_write_marker is not None:
+                    self._last_write_marker.close()
+                if self._directory_lock is not None:
+                    self._directory_lock.release()
 
     def _open_databases(self) -> None:
         try:
-            self._meta = self._retry_on_resize(lambda: self._environment.open_db(b"meta", create=False))
-            self._batches = self._retry_on_resize(lambda: self._environment.open_db(b"batches", create=False))
+            self._meta_db = self._retry_on_resize(lambda: self._environment.open_db(b"meta", create=False))
+            self._batches_db = self._retry_on_resize(lambda: self._environment.open_db(b"batches", create=False))
         except lmdb.NotFoundError:
             raise LogMissing(f"{self._path / DATA_FILE} is not an event log") from None
         except lmdb.Error as error:
@@ -280,15 +280,15 @@ class LmdbLog(EventLog):
 
         The writer keeps them in memory. A reader loads them on each call, because the writer may have changed them.
         """
-        return self._load() if self._lock is None else self._durable
+        return self._load_state() if self._directory_lock is None else self._cached_state
 
-    def _load(self) -> CachedLogState:
+    def _load_state(self) -> CachedLogState:
         with self._read_transaction() as txn:
             head = LogHead(*msgpack.unpackb(self._meta_value(txn, b"head")))
             commit_seq = int(self._meta_value(txn, b"commit_seq"))
-            with txn.cursor(self._batches) as cursor:
+            with txn.cursor(self._batches_db) as cursor:
                 last_item = cursor.item() if cursor.last() else None
-            with txn.cursor(self._meta) as cursor:
+            with txn.cursor(self._meta_db) as cursor:
                 names = [name for name in cursor.iternext(values=False) if name.startswith(_RECORD_PREFIX)]
             records = {name[len(_RECORD_PREFIX) :].decode(): self._meta_value(txn, name) for name in names}
         if (EMPTY if last_item is None else head_of(self._decode(*last_item))) != head:
@@ -297,16 +297,16 @@ class LmdbLog(EventLog):
             raise self._damage_error(f"its commit point {commit_seq} is past its head {head.seq}")
         return CachedLogState(head, commit_seq, records)
 
-    def _stored_writes(self) -> int:
+    def _load_write_count(self) -> int:
         with self._read_transaction() as txn:
-            if txn.get(_WRITES, db=self._meta) is None:
+            if txn.get(_WRITES, db=self._meta_db) is None:
                 return 0  # no write has happened since the counter was introduced
             return int(self._meta_value(txn, _WRITES))
 
-    def _head_at(self, truncate_after: int | None) -> LogHead:
+    def _head_after_truncation(self, truncate_after: int | None) -> LogHead:
         """Return the last position of the log after truncating at `truncate_after`, which must end a batch."""
-        if truncate_after is None or truncate_after >= self._durable.head.seq:
-            return self._durable.head
+        if truncate_after is None or truncate_after >= self._cached_state.head.seq:
+            return self._cached_state.head
         if truncate_after == 0:
             return EMPTY
         batch = self.batch_at(truncate_after)
@@ -315,33 +315,35 @@ class LmdbLog(EventLog):
 
     def _commit(self, write: LogWrite, retained_head: LogHead, new_state: CachedLogState) -> None:
         with self._environment.begin(write=True) as txn:
-            if retained_head.seq < self._durable.head.seq:
-                with txn.cursor(self._batches) as cursor:
+            if retained_head.seq < self._cached_state.head.seq:
+                with txn.cursor(self._batches_db) as cursor:
                     while cursor.last() and _first_seq(cursor.key()) > retained_head.seq:
                         cursor.delete()
             for batch in write.batches:
                 # put() returns False for an out-of-order key, which means the file differs from our cached state.
-                if not txn.put(_key.pack(batch.first_seq), batch.hash + batch.data, append=True, db=self._batches):
+                if not txn.put(_key.pack(batch.first_seq), batch.hash + batch.data, append=True, db=self._batches_db):
                     raise self._damage_error(f"unexpected data is stored past its head, seq {retained_head.seq}")
-            _put_meta(txn, self._meta, _position_meta(new_state, self._writes + 1))
-            _put_meta(txn, self._meta, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
+            _put_meta(txn, self._meta_db, _encode_position_meta(new_state, self._write_count + 1))
+            _put_meta(txn, self._meta_db, [(_RECORD_PREFIX + name.encode(), value) for name, value in write.records])
 
-    def _grow(self, map_full_error: lmdb.MapFullError, write: LogWrite) -> None:
+    def _grow_map(self, map_full_error: lmdb.MapFullError, write: LogWrite) -> None:
         size = self._environment.info()["map_size"]
-        map_bytes = size + max(min(size, GROWTH_BYTES), _whole_pages(sum(len(batch.data) for batch in write.batches)))
+        map_bytes = size + max(
+            min(size, GROWTH_BYTES), _round_down_to_pages(sum(len(batch.data) for batch in write.batches))
+        )
         if map_bytes > MAP_BYTES_MAX:
-            raise self._fail(map_full_error) from map_full_error
+            raise self._record_write_failure(map_full_error) from map_full_error
         self._environment.reader_check()  # a killed reader pins pages until its slot is cleared
         try:
             preallocate(self._path / DATA_FILE, map_bytes)
         except OSError as error:
-            raise self._fail(error) from error
+            raise self._record_write_failure(error) from error
         with self._map_lock:
             self._environment.set_mapsize(map_bytes)
 
-    def _fail(self, error: lmdb.Error | OSError) -> LogWriteFailed:
-        self._failure = f"the log in {self._path} could not be written: {error}"
-        return LogWriteFailed(self._failure)
+    def _record_write_failure(self, error: lmdb.Error | OSError) -> LogWriteFailed:
+        self._write_failure = f"the log in {self._path} could not be written: {error}"
+        return LogWriteFailed(self._write_failure)
 
     @contextmanager
     def _read_transaction(self) -> Iterator[lmdb.Transaction[bytes]]:
@@ -357,8 +359,8 @@ class LmdbLog(EventLog):
                 with self._retry_on_resize(self._environment.begin) as txn:
                     yield txn
             except lmdb.Error as error:
-                if self._failure is not None:
-                    raise LogWriteFailed(self._failure) from error
+                if self._write_failure is not None:
+                    raise LogWriteFailed(self._write_failure) from error
                 raise self._damage_error(str(error)) from error
 
     def _retry_on_resize(self, begin: Callable[[], _Result]) -> _Result:
@@ -376,7 +378,7 @@ class LmdbLog(EventLog):
         """
         chunk: list[tuple[bytes, bytes]] = []
         size = 0
-        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
+        with self._read_transaction() as txn, txn.cursor(self._batches_db) as cursor:
             if previous_batch is None:
                 has_more = self._seek_containing(cursor, from_seq)
             else:
@@ -415,7 +417,7 @@ class LmdbLog(EventLog):
         return decoded_value
 
     def _meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
-        stored_value = txn.get(name, db=self._meta)
+        stored_value = txn.get(name, db=self._meta_db)
         if stored_value is None:
             raise self._damage_error(f"its {name.decode()} is missing")
         value = stored_value[HASH_BYTES:]
@@ -424,15 +426,15 @@ class LmdbLog(EventLog):
         return value
 
     def _damage_error(self, description: str) -> LogDamaged:
-        return damage_in(self._path, description)
+        return log_damaged_error(self._path, description)
 
 
-def damage_in(path: Path, what: str) -> LogDamaged:
+def log_damaged_error(path: Path, what: str) -> LogDamaged:
     """Return a `LogDamaged` exception with the standard message for the log in `path`."""
     return LogDamaged(f"the log in {path} is damaged: {what}")
 
 
-def structural_damage(path: Path) -> Sequence[str]:
+def find_structural_damage(path: Path) -> Sequence[str]:
     """Return the page-level problems that py-lmdb's checker finds in the log in `path`.
 
     The checker parses the file itself instead of opening it with LMDB, which can crash on a damaged file. No process
@@ -447,7 +449,7 @@ def structural_damage(path: Path) -> Sequence[str]:
     return problems
 
 
-def _build(path: Path, identity: NodeIdentity) -> None:
+def _create_empty_log(path: Path, identity: NodeIdentity) -> None:
     import shutil  # slow to import, and readers do not need it
 
     if (path / DATA_FILE).exists():
@@ -463,7 +465,7 @@ def _build(path: Path, identity: NodeIdentity) -> None:
             (b"cluster_id", identity.cluster_id.encode()),
             (b"node", identity.node.encode()),
             (b"incarnation", identity.incarnation.encode()),
-            *_position_meta(CachedLogState(), 0),
+            *_encode_position_meta(CachedLogState(), 0),
         )
         with environment.begin(write=True) as txn:
             _put_meta(txn, meta, values)
@@ -474,9 +476,9 @@ def _build(path: Path, identity: NodeIdentity) -> None:
 
 
 def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Environment:
-    map_bytes = max(FIRST_BYTES, _whole_pages(file_bytes))
+    map_bytes = max(FIRST_BYTES, _round_down_to_pages(file_bytes))
 
-    def environment(lock: bool) -> lmdb.Environment:
+    def open_lmdb(lock: bool) -> lmdb.Environment:
         return lmdb.open(
             str(path), map_size=map_bytes, max_dbs=2, mode=0o700, readonly=readonly, lock=lock,
             sync=True, metasync=True, writemap=False, lib_version=0,
@@ -485,14 +487,14 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
     if not readonly:
         _reserve_lock_file(path)
     try:
-        opened_environment = environment(lock=True)
+        opened_environment = open_lmdb(lock=True)
     except (lmdb.InvalidError, lmdb.CorruptedError) as error:
-        raise damage_in(path, str(error)) from error
+        raise log_damaged_error(path, str(error)) from error
     except lmdb.Error as error:
         if not (readonly and error.code == EACCES):
             raise _open_error(path, error, error.code, readonly) from error
         try:
-            opened_environment = environment(lock=False)  # no write access to the reader table: read without locking
+            opened_environment = open_lmdb(lock=False)  # no write access to the reader table: read without locking
         except lmdb.Error as unlocked_error:
             raise _open_error(path, unlocked_error, unlocked_error.code, readonly) from unlocked_error
     if not readonly:
@@ -523,7 +525,7 @@ def _reserve_lock_file(path: Path) -> None:
         os.close(fd)
 
 
-def _whole_pages(size_bytes: int) -> int:
+def _round_down_to_pages(size_bytes: int) -> int:
     return size_bytes - size_bytes % mmap.PAGESIZE
 
 
@@ -538,7 +540,7 @@ def _first_seq(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 
-def _position_meta(new_state: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
+def _encode_position_meta(new_state: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
     head, commit_seq = msgpack.packb(new_state.head), b"%d" % new_state.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 

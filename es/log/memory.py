@@ -18,7 +18,7 @@ class MemoryLog(EventLog):
 
     def __init__(self, identity: NodeIdentity) -> None:
         self._identity = identity
-        self._durable = CachedLogState()
+        self._cached_state = CachedLogState()
         # Appends modify this list in place, but a truncation replaces it. A reader on another thread takes the
         # reference once and never sees the list shrink.
         self._batches: list[Batch] = []
@@ -29,28 +29,28 @@ class MemoryLog(EventLog):
         return self._identity
 
     def head(self) -> LogHead:
-        return self._durable.head
+        return self._cached_state.head
 
     def commit_seq(self) -> int:
-        return self._durable.commit_seq
+        return self._cached_state.commit_seq
 
     def record(self, name: str) -> bytes | None:
-        return self._durable.records.get(name)
+        return self._cached_state.records.get(name)
 
     def write(self, write: LogWrite) -> LogHead:
         retained_batches = self._batches
-        head = self._durable.head
+        head = self._cached_state.head
         if write.truncate_after is not None and write.truncate_after < head.seq:
             retained_batches = retained_batches[: bisect_right(retained_batches, write.truncate_after, key=_first_seq)]
             head = head_of(retained_batches[-1]) if retained_batches else EMPTY
             assert head.seq == write.truncate_after, f"seq {write.truncate_after} is inside a batch"
-        new_state = self._durable.after(write, head)
+        new_state = self._cached_state.after_write(write, head)
         if retained_batches is not self._batches:
             self._bytes_used = sum(len(batch.data) for batch in retained_batches)
             self._batches = retained_batches
         retained_batches.extend(write.batches)
         self._bytes_used += sum(len(batch.data) for batch in write.batches)
-        self._durable = new_state
+        self._cached_state = new_state
         return new_state.head
 
     def batch_at(self, seq: int) -> Batch | None:
@@ -63,7 +63,7 @@ class MemoryLog(EventLog):
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
         batches = self._batches
         from_seq = max(from_seq, 1)
-        if from_seq > self._durable.head.seq:
+        if from_seq > self._cached_state.head.seq:
             return
         index = bisect_right(batches, from_seq, key=_first_seq) - 1
         while index < len(batches):

@@ -23,7 +23,7 @@ from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, EPOCH_MAX, NAME_CHARS_MAX, SEQ_MAX
 from es.log.base import EventLog, LogHead, NodeIdentity
 from es.log.signature import is_signature_of, signature_of
-from es.safe_msgpack import unpack_whole
+from es.safe_msgpack import unpack_single_value
 
 FORMAT = 1
 SIGNATURE_BYTES = 64
@@ -70,7 +70,7 @@ def checkpoint_at(identity: NodeIdentity, head: LogHead) -> Checkpoint:
 
 def sign(seed: bytes, checkpoint: Checkpoint) -> SignedCheckpoint:
     """Sign a checkpoint with an Ed25519 seed of `SIGNING_KEY_BYTES` bytes."""
-    return SignedCheckpoint(checkpoint, signature_of(_signed_data(checkpoint), _DOMAIN, seed))
+    return SignedCheckpoint(checkpoint, signature_of(_encode_for_signing(checkpoint), _DOMAIN, seed))
 
 
 def public_key(seed: bytes) -> bytes:
@@ -83,12 +83,12 @@ def is_signed_by(signed: SignedCheckpoint, public_keys: Iterable[bytes]) -> bool
 
     Pass only the keys of the node that the checkpoint names. This function does not check who owns a key.
     """
-    return is_signature_of(signed.signature, _signed_data(signed.checkpoint), _DOMAIN, public_keys)
+    return is_signature_of(signed.signature, _encode_for_signing(signed.checkpoint), _DOMAIN, public_keys)
 
 
 def encode(signed: SignedCheckpoint) -> bytes:
     """Encode a signed checkpoint for sending or storage, in at most `CHECKPOINT_BYTES_MAX` bytes."""
-    packed_bytes: bytes = msgpack.packb((_signed_data(signed.checkpoint), signed.signature))
+    packed_bytes: bytes = msgpack.packb((_encode_for_signing(signed.checkpoint), signed.signature))
     return packed_bytes
 
 
@@ -110,7 +110,7 @@ def decode(encoded: bytes) -> SignedCheckpoint:
     return signed_checkpoint
 
 
-def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
+def find_contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
     """Describe how `log` conflicts with a checkpoint, or return None if it does not.
 
     The caller must have verified the checkpoint's signature. A log that ends before the checkpoint may simply be
@@ -147,7 +147,7 @@ def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
     return None
 
 
-def _signed_data(checkpoint: Checkpoint) -> bytes:
+def _encode_for_signing(checkpoint: Checkpoint) -> bytes:
     packed_bytes: bytes = msgpack.packb((FORMAT, *checkpoint))
     return packed_bytes
 
@@ -155,7 +155,7 @@ def _signed_data(checkpoint: Checkpoint) -> bytes:
 def _unpack(data: Any) -> Any:
     if type(data) is not bytes:
         raise ValueError("expected bytes")
-    return unpack_whole(data)
+    return unpack_single_value(data)
 
 
 def _is_well_formed(signed_checkpoint: SignedCheckpoint) -> bool:

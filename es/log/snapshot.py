@@ -23,7 +23,7 @@ from es.codec import Batch, Plain
 from es.errors import EsError
 from es.exception_summary import summarize
 from es.log.base import EventLog
-from es.safe_msgpack import unpack_whole
+from es.safe_msgpack import unpack_single_value
 
 FORMAT = 1
 _DOMAIN = b"es snapshot\0"
@@ -65,7 +65,7 @@ class Snapshot(NamedTuple):
     hash: bytes
     body: bytes
 
-    def is_of(self, log: EventLog) -> bool:
+    def belongs_to(self, log: EventLog) -> bool:
         """Return whether `log` contains the batch at which the snapshot was taken."""
         batch_stamp = log.stamp_at(self.seq)
         return batch_stamp is not None and (batch_stamp.last_seq, batch_stamp.hash) == (self.seq, self.hash)
@@ -167,8 +167,8 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
     Unless `public_keys` is empty, one of them must have signed the snapshot.
     """
     try:
-        header, signature, body = unpack_whole(encoded)
-        format_version, stored_layout, seq, hash_, digest = unpack_whole(header)
+        header, signature, body = unpack_single_value(encoded)
+        format_version, stored_layout, seq, hash_, digest = unpack_single_value(header)
         is_intact = sha256(body).digest() == digest
     except (ValueError, TypeError):
         is_intact = False
@@ -184,7 +184,7 @@ def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snaps
     return Snapshot(seq, hash_, body)
 
 
-def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bool:
+def matches_replay(snapshot: Snapshot, projection: Projection, log: EventLog) -> bool:
     """Replay the log into an empty projection and return whether the result equals the snapshot.
 
     Raises LogDamaged or UnknownEvent.
@@ -194,12 +194,12 @@ def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bo
     if body == snapshot.body:
         return True
     try:  # another build of zlib may have compressed the same values differently
-        return _uncompressed(body) == _uncompressed(snapshot.body)
+        return _decompress_body(body) == _decompress_body(snapshot.body)
     except (ValueError, zlib.error):
         return False
 
 
-def _uncompressed(body: bytes) -> bytes:
+def _decompress_body(body: bytes) -> bytes:
     plain = msgpack.unpackb(body, ext_hook=lambda _, data: zlib.decompress(data))
     uncompressed: bytes = msgpack.packb(plain)
     return uncompressed

@@ -19,9 +19,9 @@ from typing import Any
 from es.codec import Batch, is_canonical
 from es.errors import LogDamaged, LogError, LogInUse, LogMissing
 from es.log.base import EMPTY, LogHead
-from es.log.chain_rules import broken_link, head_of
+from es.log.chain_rules import find_link_error, head_of
 from es.log.directory_lock import DirectoryLock
-from es.log.lmdb_log import DATA_FILE, LmdbLog, damage_in, structural_damage
+from es.log.lmdb_log import DATA_FILE, LmdbLog, find_structural_damage, log_damaged_error
 from es.process_priority import throttle_while_written, use_idle_priority
 
 PROGRESS_BATCHES = 256
@@ -84,7 +84,7 @@ def verify(
     """
     path = Path(path)
     with nullcontext(False) if is_beside else _lock_out_writers(path) as is_exclusive:
-        if is_exclusive and from_seq == 1 and (problems := structural_damage(path)):
+        if is_exclusive and from_seq == 1 and (problems := find_structural_damage(path)):
             return VerificationReport(
                 batches=0,
                 events=0,
@@ -92,7 +92,7 @@ def verify(
                 head=EMPTY,
                 commit_seq=0,
                 structure_checked=True,
-                damage=LogDamage(None, str(damage_in(path, problems[0]))),
+                damage=LogDamage(None, str(log_damaged_error(path, problems[0]))),
             )
         try:
             log = LmdbLog.open(path, readonly=True)
@@ -137,7 +137,7 @@ def verify_in_child(
     messages = [json.loads(line) for line in child.stdout.split("\n")[:-1]]  # ignore an incomplete last line
     last_message = messages[-1] if messages else {}
     if "report" in last_message:
-        report = _report_from(last_message["report"])
+        report = _parse_report(last_message["report"])
         if report.damage is not None:
             raise _damage_error(report.damage)
         return report
@@ -150,7 +150,9 @@ def verify_in_child(
     if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):  # how LMDB crashes on a damaged file
         description = f"the process that read it died of {Signals(-child.returncode).name}"
         raise _damage_error(
-            LogDamage(last_message["sound_seq"] + 1 if last_message else None, str(damage_in(path, description)))
+            LogDamage(
+                last_message["sound_seq"] + 1 if last_message else None, str(log_damaged_error(path, description))
+            )
         )
     reason = (child.stderr.strip().splitlines() or ["no error output"])[-1]
     raise LogError(f"the log in {path} could not be verified: exit status {child.returncode}, {reason}")
@@ -219,14 +221,14 @@ def _verify_batches(
     on_progress(verified_seq)
     try:
         for batch in log.batches(start_seq):
-            if problem := _batch_problem(batch, first=batches == 0):
-                raise damage_in(path, problem)
+            if problem := _find_batch_problem(batch, first=batches == 0):
+                raise log_damaged_error(path, problem)
             batches, events, batch_bytes = batches + 1, events + len(batch.entries), batch_bytes + len(batch.data)
             head, verified_seq = head_of(batch), batch.last_seq
             if batches % PROGRESS_BATCHES == 0:
                 on_progress(verified_seq)
         if verified_seq < end_seq:
-            raise damage_in(path, f"the chain ends at seq {verified_seq}, before seq {end_seq}")
+            raise log_damaged_error(path, f"the chain ends at seq {verified_seq}, before seq {end_seq}")
     except LogDamaged as error:
         damage = LogDamage(verified_seq + 1, str(error))
     return VerificationReport(
@@ -240,16 +242,16 @@ def _verify_batches(
     )
 
 
-def _batch_problem(batch: Batch, *, first: bool) -> str | None:
+def _find_batch_problem(batch: Batch, *, first: bool) -> str | None:
     """Return a problem that the hash and link checks miss: a bad first batch or a non-canonical encoding."""
-    if first and batch.first_seq == 1 and (link_error := broken_link(EMPTY, batch)):
+    if first and batch.first_seq == 1 and (link_error := find_link_error(EMPTY, batch)):
         return link_error
     if not is_canonical(batch):
         return f"the batch at seq {batch.first_seq} is not encoded canonically"
     return None
 
 
-def _report_from(report_fields: dict[str, Any]) -> VerificationReport:
+def _parse_report(report_fields: dict[str, Any]) -> VerificationReport:
     seq, epoch, digest, ts_us = report_fields.pop("head")
     damage = report_fields.pop("damage")
     return VerificationReport(

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from es.codec import BatchBuilder, BatchFull, BatchTooLarge, InvalidEvent, StoredEvent, new_tuple
 from es.exception_summary import summarize
-from es.machine import Accepted, Event, ReadResult, Refused, pair_evolver
+from es.machine import Accepted, Event, ReadResult, Refused, get_evolve_pair
 from es.replication import events
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, FAILED, ApplicationFailed, ClientAnswer, FailedStep
@@ -35,7 +35,7 @@ class ApplicationRunner:
 
     def __init__(self, node: DataNode) -> None:
         self._node = node
-        self._suspended_until_us: dict[str, int] = {}
+        self._timers_suspended_until_us: dict[str, int] = {}
         self._recent_failures: dict[int, tuple[int, str]] = {}
         """The time and message of each recent failure of `evolve`, by the hash of the decision's events."""
 
@@ -59,28 +59,28 @@ class ApplicationRunner:
         except BatchFull:
             return Refused(BUSY)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            self._report(application, "decide", error)
+            self._report_failure(application, "decide", error)
             return Refused(FAILED)
-        if self._apply(batch, application, added_events, now_us):
+        if self._apply_events(batch, application, added_events, now_us):
             return new_tuple(ClientAnswer, (waiter, decision.answer, seq))
         return Refused(FAILED)
 
     # -- timers
 
-    def expire(self, batch: BatchBuilder, events_max: int, now_us: int) -> None:
+    def record_timer_events(self, batch: BatchBuilder, events_max: int, now_us: int) -> None:
         """Record up to `events_max` timer events of each application whose timers are not suspended."""
         for name in self._node.fold.machines:
-            if now_us < self._suspended_until_us.get(name, 0):
+            if now_us < self._timers_suspended_until_us.get(name, 0):
                 continue
             try:
                 due_events = self._node.fold.machines[name].due(batch.ts_us, events_max)
-                added_events = _add_oldest(batch, name, list(due_events)) if due_events else ()
+                added_events = _add_events_that_fit(batch, name, list(due_events)) if due_events else ()
             except Exception as error:  # noqa: BLE001 - application code can raise anything
-                self._report(name, "due", error)
+                self._report_failure(name, "due", error)
             else:
-                if not added_events or self._apply(batch, name, added_events, now_us):
+                if not added_events or self._apply_events(batch, name, added_events, now_us):
                     continue
-            self._suspended_until_us[name] = now_us + RETRY_US
+            self._timers_suspended_until_us[name] = now_us + RETRY_US
 
     def next_deadline(self, now_us: int) -> int | None:
         """Return the earliest deadline in log time, or None.
@@ -90,33 +90,35 @@ class ApplicationRunner:
         """
         earliest = _NEVER
         for name, machine in self._node.fold.machines.items():
-            if now_us < self._suspended_until_us.get(name, 0):
+            if now_us < self._timers_suspended_until_us.get(name, 0):
                 continue
             try:
                 deadline = machine.next_deadline()
                 if deadline is not None and deadline < earliest:
                     earliest = int(deadline)
             except Exception as error:  # noqa: BLE001 - application code can raise anything
-                self._report(name, "due", error)
-                self._suspended_until_us[name] = now_us + RETRY_US
+                self._report_failure(name, "due", error)
+                self._timers_suspended_until_us[name] = now_us + RETRY_US
         return None if earliest == _NEVER else earliest
 
-    def extend(self, batch: BatchBuilder, by_us: int) -> None:
+    def extend_deadlines(self, batch: BatchBuilder, by_us: int) -> None:
         """Postpone all deadlines and record that. If an application cannot, leave the deadlines as they are."""
-        entry = batch.add(events.APPLICATION, events.record(events.OutageExtended(by_us)))
+        entry = batch.add(events.APPLICATION, events.encode_event(events.OutageExtended(by_us)))
         for name, machine in self._node.fold.machines.items():
             try:
                 machine.extend(by_us)
             except Exception as error:  # noqa: BLE001 - application code can raise anything
                 self._node.out.append(ApplicationFailed(name, "extend", summarize(error)))
                 batch.truncate(entry.offset)
-                self._rebuild(batch)
+                self._rebuild_state(batch)
                 return
         self._node.fold.seq += 1  # the event was applied here instead of by `Fold.evolve`, to tell which machine fails
 
     # -- applying and undoing
 
-    def _apply(self, batch: BatchBuilder, application: str, added_events: Sequence[StoredEvent], now_us: int) -> bool:
+    def _apply_events(
+        self, batch: BatchBuilder, application: str, added_events: Sequence[StoredEvent], now_us: int
+    ) -> bool:
         """Apply the events that were just added to the batch. If that fails, undo all of them and return False."""
         if self._recent_failures and (message := self._recent_failure(added_events, now_us)) is not None:
             self._node.out.append(ApplicationFailed(application, "evolve", message))
@@ -124,7 +126,7 @@ class ApplicationRunner:
             return False
         fold = self._node.fold
         machine = fold.machines[application]
-        evolve_pair = pair_evolver(machine)
+        evolve_pair = get_evolve_pair(machine)
         index, count = 0, len(added_events)
         try:
             while index < count:
@@ -151,7 +153,7 @@ class ApplicationRunner:
             del self._recent_failures[next(iter(self._recent_failures))]
         self._recent_failures[hash(tuple(added_events))] = now_us, message
         batch.truncate(len(batch.entries) - len(added_events))
-        self._rebuild(batch)
+        self._rebuild_state(batch)
         return False
 
     def _recent_failure(self, added_events: Sequence[StoredEvent], now_us: int) -> str | None:
@@ -165,16 +167,16 @@ class ApplicationRunner:
         failure = self._recent_failures.get(hash(tuple(added_events)))
         return None if failure is None else failure[1]
 
-    def _rebuild(self, batch: BatchBuilder) -> None:
+    def _rebuild_state(self, batch: BatchBuilder) -> None:
         """Replace a state that may be half changed, using the newest snapshot, the log and the open batch."""
         fold = self._node.initial_state()
-        for sealed_batch in self._node.chain.after(fold.seq):
+        for sealed_batch in self._node.chain.batches_after(fold.seq):
             fold.apply(sealed_batch)
         for entry in batch.entries:
             fold.evolve(entry, batch.ts_us)
         self._node.fold = fold
 
-    def _report(self, application: str, step: FailedStep, error: Exception) -> None:
+    def _report_failure(self, application: str, step: FailedStep, error: Exception) -> None:
         message = str(error) if isinstance(error, InvalidEvent) else summarize(error)
         self._node.out.append(ApplicationFailed(application, step, message))
 
@@ -188,7 +190,7 @@ def _validate_decision(decision: object) -> ReadResult | Refused:
     return decision
 
 
-def _add_oldest(batch: BatchBuilder, application: str, due_events: Sequence[Event]) -> Sequence[StoredEvent]:
+def _add_events_that_fit(batch: BatchBuilder, application: str, due_events: Sequence[Event]) -> Sequence[StoredEvent]:
     """Add the timer events to the batch, or only the oldest if not all fit. The others stay due for the next batch."""
     while True:
         try:

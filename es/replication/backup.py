@@ -9,7 +9,7 @@ from es.codec import Batch, decode_batch
 from es.errors import RemoteProtocolError
 from es.limits import STASH_FRAMES_MAX, TAIL_BATCHES_MAX
 from es.log.base import EMPTY, LogHead
-from es.log.chain_rules import broken_link, head_of
+from es.log.chain_rules import find_link_error, head_of
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
 from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
@@ -39,12 +39,12 @@ class BackupRole:
         self.matched: LogHead | None = None
         self.primary_head_seq = 0
         self.level_us = now_us
-        self._primary_commit = 0
+        self._primary_commit_seq = 0
         self._beacon_sent_us = 0
-        self._stash: dict[int, Batch] = {}
-        self._fetch_us: int | None = None
+        self._early_batches: dict[int, Batch] = {}
+        self._fetch_sent_us: int | None = None
         self._fetch_position = EMPTY
-        self._gap_us: int | None = None
+        self._gap_since_us: int | None = None
         self._awaits_buffer_space = False
         """Whether a fetch is postponed until the batches already received are durable."""
 
@@ -65,20 +65,20 @@ class BackupRole:
         batch = self._decode(frame.batch)
         head = node.chain.head
         if batch.first_seq > head.seq + 1:
-            self._stash_batch(batch, now_us)
+            self._buffer_early_batch(batch, now_us)
         elif batch.first_seq == head.seq + 1 and batch.prev_hash == head.hash:
             if not self._has_buffer_space:
-                node.ignore("tail full")
+                node.count_ignored("tail full")
                 return
             _check_chain(head, [batch])
             self._append_batches([batch], now_us)
         elif node.chain.hash_at(batch.last_seq) == batch.hash:
-            node.ignore("frame known")
+            node.count_ignored("frame known")
         else:
-            node.ignore("frame diverges")
+            node.count_ignored("frame diverges")
             self._record_gap(now_us)
-        self._primary_commit = max(self._primary_commit, frame.commit_seq)
-        self._commit(now_us)
+        self._primary_commit_seq = max(self._primary_commit_seq, frame.commit_seq)
+        self._advance_commit_point(now_us)
 
     def _decode(self, data: bytes) -> Batch:
         """Decode a batch from the primary, rejecting one with a future epoch or an out-of-range timestamp.
@@ -91,18 +91,18 @@ class BackupRole:
             raise RemoteProtocolError("the batch has a future epoch or an out-of-range timestamp")
         return batch
 
-    def _stash_batch(self, batch: Batch, now_us: int) -> None:
+    def _buffer_early_batch(self, batch: Batch, now_us: int) -> None:
         """Buffer an out-of-order batch until the gap before it is repaired. Drop it if the buffer is full."""
-        if len(self._stash) < STASH_FRAMES_MAX:
-            self._stash[batch.first_seq] = batch
+        if len(self._early_batches) < STASH_FRAMES_MAX:
+            self._early_batches[batch.first_seq] = batch
         else:
-            self.node.ignore("stash full")
+            self.node.count_ignored("stash full")
         self._record_gap(now_us)
 
     def _record_gap(self, now_us: int) -> None:
         """Record since when batches are missing. `tick` waits before it fetches them, as they may be in transit."""
-        if self._gap_us is None:
-            self._gap_us = now_us
+        if self._gap_since_us is None:
+            self._gap_since_us = now_us
 
     def _append_batches(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
         """Append `batches` and any buffered batches that follow them, and request the write.
@@ -113,15 +113,17 @@ class BackupRole:
         node = self.node
         for batch in batches:
             node.chain.append(batch)
-        while (buffered_batch := self._stash.pop(node.chain.head.seq + 1, None)) is not None:
-            if broken_link(node.chain.head, buffered_batch) is not None:
+        while (buffered_batch := self._early_batches.pop(node.chain.head.seq + 1, None)) is not None:
+            if find_link_error(node.chain.head, buffered_batch) is not None:
                 break
             node.chain.append(buffered_batch)
             batches.append(buffered_batch)
-        if self._stash:
-            self._stash = {seq: batch for seq, batch in self._stash.items() if seq > node.chain.head.seq}
+        if self._early_batches:
+            self._early_batches = {
+                seq: batch for seq, batch in self._early_batches.items() if seq > node.chain.head.seq
+            }
         self.matched = node.chain.head
-        self._gap_us = None
+        self._gap_since_us = None
         node.last_ts_us = max(node.last_ts_us, node.chain.head.ts_us)
         node.persist(now_us, batches, truncate_after)
 
@@ -133,7 +135,7 @@ class BackupRole:
         node = self.node
         # A duplicated or delayed heartbeat is no evidence that the primary is still alive.
         if beacon.sent_us <= self._beacon_sent_us:
-            node.ignore("beacon overtaken")
+            node.count_ignored("beacon overtaken")
             return
         self._beacon_sent_us = beacon.sent_us
         self.heard_us = now_us
@@ -146,18 +148,18 @@ class BackupRole:
             self.matched = head
         elif beacon.head_seq > head.seq:
             self._record_gap(now_us)
-        self._primary_commit = max(self._primary_commit, beacon.commit_seq)
-        self._commit(now_us)
-        self._pass_log_time(beacon)
-        if node.stalled(now_us):
-            node.ignore("beacon while stalled")
+        self._primary_commit_seq = max(self._primary_commit_seq, beacon.commit_seq)
+        self._advance_commit_point(now_us)
+        self._advance_log_time(beacon)
+        if node.is_disk_stalled(now_us):
+            node.count_ignored("beacon while stalled")
             return
         seq, hash_ = self._acknowledgeable_position()
         register = beacon.register
         ack = BeaconAck(node.cluster_id, register.epoch, node.me, beacon.sent_us, seq, hash_, node.fold.seq)
-        node.tell(register.primary.node, ack)
+        node.send_to_peer(register.primary.node, ack)
 
-    def _pass_log_time(self, beacon: Beacon) -> None:
+    def _advance_log_time(self, beacon: Beacon) -> None:
         """Advance the log's clock to the timestamp in the primary's heartbeat.
 
         Servers hash their state at fixed intervals of that clock, to compare it. When no batches are written, only
@@ -165,7 +167,7 @@ class BackupRole:
         of the primary's batches, because it would otherwise hash an outdated state.
         """
         if self.node.fold.seq == beacon.head_seq:
-            self.node.pass_log_time(beacon.ts_us)
+            self.node.advance_log_time(beacon.ts_us)
 
     @property
     def _has_buffer_space(self) -> bool:
@@ -184,7 +186,7 @@ class BackupRole:
     def on_persisted(self, now_us: int) -> None:
         """Acknowledge a completed write, and resume fetching if it was postponed."""
         self._acknowledge()
-        self._commit(now_us)
+        self._advance_commit_point(now_us)
         if self._awaits_buffer_space and self._has_buffer_space:
             self._awaits_buffer_space = False
             self._fetch(self.node.chain.head, now_us)
@@ -193,21 +195,23 @@ class BackupRole:
         """Acknowledge the fsynced, matching part of the log, unless a later epoch has been promised (R2)."""
         node = self.node
         if self.primary is not None and self.matched is not None and node.promised == node.epoch:
-            node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable_position()))
+            node.send_to_peer(
+                self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable_position())
+            )
 
-    def _commit(self, now_us: int) -> None:
+    def _advance_commit_point(self, now_us: int) -> None:
         """Advance to the primary's commit point and apply the committed batches.
 
         The commit point never passes `matched`, the last event known to equal the primary's.
         """
         node = self.node
         if self.matched is not None:
-            commit_seq = min(self._primary_commit, self.matched.seq)
+            commit_seq = min(self._primary_commit_seq, self.matched.seq)
             if commit_seq > node.commit_seq:
                 node.commit_to(commit_seq)
-        node.fold_up_to(node.commit_seq)
-        node.feed()
-        node.chain.release(node.commit_seq)
+        node.apply_up_to(node.commit_seq)
+        node.feed_read_models()
+        node.chain.evict_committed(node.commit_seq)
 
     # -- repair
 
@@ -216,8 +220,8 @@ class BackupRole:
         if self.primary is None:
             return
         node = self.node
-        self._fetch_us, self._fetch_position = now_us, after_head
-        node.tell(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after_head.seq, after_head.hash))
+        self._fetch_sent_us, self._fetch_position = now_us, after_head
+        node.send_to_peer(self.primary, Fetch(node.cluster_id, node.epoch, node.me, after_head.seq, after_head.hash))
 
     def on_batches(self, answer: Batches, now_us: int) -> None:
         """Store the batches fetched from the primary, replacing any local batches that conflict with them (R8).
@@ -226,9 +230,9 @@ class BackupRole:
         """
         node = self.node
         if answer.hash == self._fetch_position.hash:  # a reply to an earlier fetch leaves the latest one outstanding
-            self._fetch_us = None
+            self._fetch_sent_us = None
         if node.chain.hash_at(answer.after_seq) != answer.hash:  # the local log was truncated since the request
-            node.ignore("fetched batches do not fit")
+            node.count_ignored("fetched batches do not fit")
             return
         batches = [self._decode(data) for data in answer.batches]
         position = (answer.after_seq, answer.hash)
@@ -241,14 +245,14 @@ class BackupRole:
             self._append_or_replace(new_batches, now_us)
         else:
             # Nothing is new, but the reply proves that the logs are equal up to its end.
-            end = node.chain.end_at_or_below(batches[-1].last_seq if batches else answer.after_seq)
+            end = node.chain.boundary_at_or_before(batches[-1].last_seq if batches else answer.after_seq)
             if self.matched is None or end.seq > self.matched.seq:
                 self.matched = end
-        self._primary_commit = max(self._primary_commit, answer.commit_seq)
-        self._commit(now_us)
+        self._primary_commit_seq = max(self._primary_commit_seq, answer.commit_seq)
+        self._advance_commit_point(now_us)
         # The size of a reply is limited, so the primary may have more. If this one brought nothing, `tick` retries.
         if self.matched is not None and self.matched.seq < answer.head_seq:
-            self._gap_us = now_us
+            self._gap_since_us = now_us
             if new_batches and self._has_buffer_space:
                 self._fetch(node.chain.head, now_us)
             else:
@@ -260,7 +264,7 @@ class BackupRole:
         assert node.chain.hash_at(fork_seq) == new_batches[0].prev_hash, (
             "the first new batch must link to the local chain"
         )
-        _check_chain(node.chain.end_at_or_below(fork_seq), new_batches)
+        _check_chain(node.chain.boundary_at_or_before(fork_seq), new_batches)
         if fork_seq == node.chain.head.seq:
             self._append_batches(new_batches, now_us)
             return
@@ -279,14 +283,14 @@ class BackupRole:
         fetch_position = self._fetch_position
         # The reply is for an earlier fetch, or the local log has been repaired since the request.
         if answer.asked_hash != fetch_position.hash or node.chain.hash_at(fetch_position.seq) != fetch_position.hash:
-            node.ignore("mismatch of a chain that is no longer ours")
+            node.count_ignored("mismatch of a chain that is no longer ours")
             return
-        end = node.chain.end_at_or_below(answer.seq)
+        end = node.chain.boundary_at_or_before(answer.seq)
         # Both logs have a batch that ends here, but not the same one, so go back one more.
         if end.seq == answer.seq and end.hash != answer.hash and end.seq > 0:
             batch = node.chain.batch_at(end.seq)
             assert batch is not None, "the chain must have no gaps"
-            end = node.chain.end_at_or_below(batch.first_seq - 1)
+            end = node.chain.boundary_at_or_before(batch.first_seq - 1)
         if end.seq < node.commit_seq:
             self._halt_on_divergence(end.seq)
             return
@@ -309,19 +313,23 @@ class BackupRole:
         beacon_us = node.timing.beacon_us
         # A node that has promised the next epoch no longer follows this primary (R5).
         if self.primary is not None and node.promised == node.epoch:
-            has_fetch_timed_out = self._fetch_us is not None and now_us - self._fetch_us > 4 * beacon_us
-            has_lasting_gap = self._fetch_us is None and self._gap_us is not None and now_us - self._gap_us > beacon_us
+            has_fetch_timed_out = self._fetch_sent_us is not None and now_us - self._fetch_sent_us > 4 * beacon_us
+            has_lasting_gap = (
+                self._fetch_sent_us is None
+                and self._gap_since_us is not None
+                and now_us - self._gap_since_us > beacon_us
+            )
             if self.matched is None:  # fetch even if full: nothing commits or frees memory until the logs are compared
-                is_due = has_fetch_timed_out or self._fetch_us is None
+                is_due = has_fetch_timed_out or self._fetch_sent_us is None
             else:
                 is_due = (has_fetch_timed_out or has_lasting_gap) and self._has_buffer_space
             if is_due:
                 self._fetch(node.chain.head, now_us)
-        if node.lagging:
-            self._commit(now_us)
+        if node.has_unapplied_commits:
+            self._advance_commit_point(now_us)
         node.save_commit_if_idle(now_us)
 
-    def silent_us(self, now_us: int) -> int:
+    def primary_silence_us(self, now_us: int) -> int:
         """Return the time since the primary's last heartbeat (`Beacon`) in this epoch.
 
         If the primary has announced that it stepped down, the result is at least the failover timeout (`grace`), so
@@ -334,6 +342,6 @@ class BackupRole:
 def _check_chain(head: LogHead, batches: list[Batch]) -> None:
     """Raise RemoteProtocolError unless `batches` form a valid chain after `head`."""
     for batch in batches:
-        if (link_error := broken_link(head, batch)) is not None:
+        if (link_error := find_link_error(head, batch)) is not None:
             raise RemoteProtocolError(link_error)
         head = head_of(batch)

@@ -25,12 +25,12 @@ class BatchChain:
         self.log = log
         self.head = self.durable = log.head()
         self.recent: deque[Batch] = deque()
-        self._ends: dict[int, Batch] = {}
+        self._recent_by_last_seq: dict[int, Batch] = {}
 
     def append(self, batch: Batch) -> None:
         """Append a batch in memory only. The caller must also request that it be written to disk."""
         self.recent.append(batch)
-        self._ends[batch.last_seq] = batch
+        self._recent_by_last_seq[batch.last_seq] = batch
         self.head = head_of(batch)
 
     def truncate_after(self, seq: int) -> None:
@@ -41,18 +41,18 @@ class BatchChain:
         hash_ = self.hash_at(seq)
         assert hash_ is not None, "a chain can only be truncated between batches"
         while self.recent and self.recent[-1].last_seq > seq:
-            del self._ends[self.recent.pop().last_seq]
+            del self._recent_by_last_seq[self.recent.pop().last_seq]
         last_batch = self._batch_ending_at(seq)
         self.head = head_of(last_batch) if last_batch is not None else EMPTY
         if self.durable.seq > seq:
             self.durable = self.head
 
-    def release(self, committed_seq: int) -> None:
+    def evict_committed(self, committed_seq: int) -> None:
         """Evict batches that are both durable and committed from memory."""
         evictable_seq = min(self.durable.seq, committed_seq)
         recent = self.recent
         while recent and recent[0].last_seq <= evictable_seq:
-            del self._ends[recent.popleft().last_seq]
+            del self._recent_by_last_seq[recent.popleft().last_seq]
 
     def hash_at(self, seq: int) -> bytes | None:
         """Return the hash of the batch that ends exactly at `seq`, or None. For 0, return the genesis hash."""
@@ -63,7 +63,7 @@ class BatchChain:
         batch = self._batch_ending_at(seq)
         return None if batch is None else batch.hash
 
-    def end_at_or_below(self, seq: int) -> LogHead:
+    def boundary_at_or_before(self, seq: int) -> LogHead:
         """Return the last batch boundary at or before event `seq`."""
         if seq >= self.head.seq:
             return self.head
@@ -85,7 +85,7 @@ class BatchChain:
             return None if batch is None else batch.stamp
         return self.log.stamp_at(seq)
 
-    def after(self, seq: int) -> Iterator[Batch]:
+    def batches_after(self, seq: int) -> Iterator[Batch]:
         """Yield the batches after event `seq` in order, first from the log and then from memory."""
         if not self.recent or seq + 1 < self.recent[0].first_seq:
             first_in_memory_seq = self.recent[0].first_seq if self.recent else self.head.seq + 1
@@ -96,14 +96,14 @@ class BatchChain:
                 yield batch
         yield from [batch for batch in self.recent if batch.first_seq > seq]
 
-    def slice_after(self, seq: int) -> tuple[bytes, ...]:
+    def encoded_batches_after(self, seq: int) -> tuple[bytes, ...]:
         """Return the encoded batches after event `seq`, to send to a backup that is catching up.
 
         The result is limited by FETCH_BATCHES_MAX and FETCH_BYTES_MAX, but includes at least one batch if any exists.
         """
         encoded_batches: list[bytes] = []
         size = 0
-        for batch in self.after(seq):
+        for batch in self.batches_after(seq):
             size += len(batch.data)
             if encoded_batches and (size > FETCH_BYTES_MAX or len(encoded_batches) == FETCH_BATCHES_MAX):
                 break
@@ -112,7 +112,7 @@ class BatchChain:
 
     def _batch_ending_at(self, seq: int) -> Batch | None:
         if self._in_memory(seq):
-            return self._ends.get(seq)
+            return self._recent_by_last_seq.get(seq)
         batch = self.log.batch_at(seq) if seq > 0 else None
         return batch if batch is not None and batch.last_seq == seq else None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from es.replication.messages import Challenge, Register, Unregistered, members
+from es.replication.messages import Challenge, Register, Unregistered, sorted_members
 
 
 class Bootstrap:
@@ -27,23 +27,23 @@ class Bootstrap:
         self.registered: frozenset[str] = frozenset()
 
     @property
-    def missing(self) -> list[str]:
+    def missing_servers(self) -> list[str]:
         """The names of the servers that have not answered the challenge."""
         return sorted(name for name in self.names if name not in self.answers)
 
-    def is_fresh(self, answer: Unregistered) -> bool:
+    def matches_challenge(self, answer: Unregistered) -> bool:
         """Return whether `answer` replies to the challenge of this run."""
         return answer.nonce == self.challenge.nonce
 
     def first_register(self) -> Register | None:
         """Return the first register, or None unless every server has answered and none has reported an epoch."""
-        if self.missing or self.registered:
+        if self.missing_servers or self.registered:
             return None
         answers = list(self.answers.values())
         leader = max(answers, key=lambda answer: (answer.head_seq, answer.member.node == self.preferred))
-        in_sync = members(*(answer.member for answer in answers))
+        in_sync = sorted_members(*(answer.member for answer in answers))
         if leader.head_seq > 0:
             # The log was restored from a backup. The other servers must copy it before they may take over.
-            in_sync = members(leader.member)
+            in_sync = sorted_members(leader.member)
         epoch = max(answer.head_epoch for answer in answers) + 1
         return Register(self.challenge.cluster_id, epoch, leader.member, in_sync, witness_generation=1)

@@ -19,6 +19,6 @@ class ClockReading(NamedTuple):
     boot_us: int
     wall_us: int
 
-    def next_beat_us(self, interval_us: int) -> int:
+    def next_multiple_us(self, interval_us: int) -> int:
         """Return the next multiple of `interval_us` in µs since boot, so that periodic tasks share one wake-up."""
         return self.boot_us - self.boot_us % interval_us + interval_us

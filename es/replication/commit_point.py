@@ -17,7 +17,7 @@ def commit_point(me: Member, durable_seq: int, required: Collection[Member], ack
     return min([durable_seq, *(acked.get(member, 0) for member in required if member != me)])
 
 
-def copies(me: Member, seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
+def count_copies(me: Member, seq: int, required: Collection[Member], acked: Mapping[Member, int]) -> int:
     """Return the number of nodes that store event `seq` durably, including this one.
 
     A member is a node with one particular disk. Members outside `required` are ignored, because their disks may have

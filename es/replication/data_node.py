@@ -13,7 +13,7 @@ from es.log.base import EventLog, LogHead, LogWrite
 from es.machine import Machine
 from es.replication.batch_chain import BatchChain
 from es.replication.clock_reading import ClockReading
-from es.replication.digests import SNAPSHOT_INTERVAL_US, interval_us, is_snapshot_due
+from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_snapshot_due
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
 from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
@@ -80,25 +80,25 @@ class DataNode:
         self.on_digest_point: Callable[[bytes, int], None] | None = None
         """Called with the last batch's hash and the log time when `fold` is at a digest point. This is a callback
         rather than an effect because the state changes again before effects are carried out."""
-        self._fold_time_us = 0
+        self._applied_log_time_us = 0
         self._seq_at_snapshot_interval = self.commit_seq
-        self._serial = 0
-        self._register_serial = 0
-        self._persisting: deque[tuple[int, int, LogHead]] = deque()
+        self._last_write_serial = 0
+        self._register_write_serial = 0
+        self._pending_writes: deque[tuple[int, int, LogHead]] = deque()
         """For each unfinished write: its serial number, when it was requested, and the log's head after it."""
         self._last_write_us = 0
-        self._stored_commit = self.commit_seq
+        self._stored_commit_seq = self.commit_seq
 
     @property
     def epoch(self) -> int:
         """The epoch of the newest cluster membership record (`Register`) known to this node, or 0 if it has none."""
         return self.register.epoch if self.register is not None else 0
 
-    def swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
+    def request_register_swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
         """Ask the witness to replace its membership record (`Register`), using compare-and-swap."""
         assert self.witness_said_us is not None, "a swap requires an earlier reply from the witness"
         witness_time_us = self.witness_said_us
-        self.tell_witness(
+        self.send_to_witness(
             CompareAndSwap(
                 cluster_id=self.cluster_id,
                 epoch=self.epoch,
@@ -110,16 +110,16 @@ class DataNode:
             )
         )
 
-    def tell(self, node: str, message: Message) -> None:
+    def send_to_peer(self, node: str, message: Message) -> None:
         """Send a message to another server, unless this one has announced its shutdown."""
         if not self.has_left:
             self.out.append(SendMessage(node, message))
 
-    def tell_witness(self, message: Message) -> None:
+    def send_to_witness(self, message: Message) -> None:
         """Send a message to the witness."""
         self.out.append(SendMessage(WITNESS, message))
 
-    def ignore(self, why: NodeWhy) -> None:
+    def count_ignored(self, why: NodeWhy) -> None:
         """Count an ignored message under the reason `why`."""
         self.ignored[why] += 1
 
@@ -132,23 +132,23 @@ class DataNode:
         truncate_after: int | None = None,
         records: Sequence[tuple[str, bytes]] = (),
     ) -> int:
-        """Request a durable write and return its serial number, which is passed to `persisted` once it completes."""
-        self._serial += 1
-        self._persisting.append((self._serial, now_us, self.chain.head))
+        """Request a durable write and return its serial number, which is passed to `mark_durable` once it completes."""
+        self._last_write_serial += 1
+        self._pending_writes.append((self._last_write_serial, now_us, self.chain.head))
         self._last_write_us = now_us
-        self._stored_commit = self.commit_seq
+        self._stored_commit_seq = self.commit_seq
         write = LogWrite(tuple(batches), truncate_after, min(self.commit_seq, self.chain.head.seq), tuple(records))
-        self.out.append(PersistWrite(self._serial, write))
-        return self._serial
+        self.out.append(PersistWrite(self._last_write_serial, write))
+        return self._last_write_serial
 
-    def persisted(self, serial: int) -> None:
+    def mark_durable(self, serial: int) -> None:
         """Record that all writes up to `serial` are durable."""
-        while self._persisting and self._persisting[0][0] <= serial:
-            self.chain.durable = self._persisting.popleft()[2]
+        while self._pending_writes and self._pending_writes[0][0] <= serial:
+            self.chain.durable = self._pending_writes.popleft()[2]
 
     def is_durable(self, serial: int) -> bool:
         """Return whether the write with this serial number is durable."""
-        return not self._persisting or self._persisting[0][0] > serial
+        return not self._pending_writes or self._pending_writes[0][0] > serial
 
     def truncate_after(self, seq: int) -> None:
         """Discard the batches after event `seq` (R8).
@@ -159,23 +159,25 @@ class DataNode:
         self.chain.truncate_after(seq)
         new_head = self.chain.head
         self.last_ts_us = new_head.ts_us
-        self._persisting = deque((serial, at_us, min(head, new_head)) for serial, at_us, head in self._persisting)
+        self._pending_writes = deque(
+            (serial, at_us, min(head, new_head)) for serial, at_us, head in self._pending_writes
+        )
 
     @property
-    def writing(self) -> bool:
+    def is_writing(self) -> bool:
         """Whether a write is in progress."""
-        return bool(self._persisting)
+        return bool(self._pending_writes)
 
-    def stalled(self, now_us: int) -> bool:
+    def is_disk_stalled(self, now_us: int) -> bool:
         """Return whether a disk write has been running for longer than the `stall` timeout.
 
         A stalled node stops sending heartbeats, so that the cluster continues without it (R9).
         """
-        return bool(self._persisting) and now_us - self._persisting[0][1] > self.timing.stall_us
+        return bool(self._pending_writes) and now_us - self._pending_writes[0][1] > self.timing.stall_us
 
     def save_commit(self, now_us: int) -> None:
         """Persist the commit point if it has advanced since the last write."""
-        if self._stored_commit < self.commit_seq:
+        if self._stored_commit_seq < self.commit_seq:
             self.persist(now_us)
 
     def save_commit_if_idle(self, now_us: int) -> None:
@@ -183,7 +185,7 @@ class DataNode:
 
         Every write stores the commit point, so a separate write is needed only when the log is idle.
         """
-        if not self._persisting and now_us - self._last_write_us >= self.timing.beacon_us:
+        if not self._pending_writes and now_us - self._last_write_us >= self.timing.beacon_us:
             self.save_commit(now_us)
 
     # -- configuration
@@ -195,19 +197,19 @@ class DataNode:
         """
         assert register.epoch > self.epoch, "a new register must have a higher epoch (I3)"
         # A deposed primary's clock may have been ahead of its successor's, which would shorten the next outage (R13).
-        if register.primary != self.me and not self._is_continued_by(register):
+        if register.primary != self.me and not self._keeps_same_primary(register):
             self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
         self.register = register
         self.promised = max(self.promised, register.epoch)
         records = (REGISTER, register.pack()), (PROMISED, self.promised.to_bytes(8, "big"))
-        self._register_serial = self.persist(now_us, records=records)
+        self._register_write_serial = self.persist(now_us, records=records)
 
     @property
     def register_is_durable(self) -> bool:
         """Whether the current membership record (`Register`) has been fsynced."""
-        return self.is_durable(self._register_serial)
+        return self.is_durable(self._register_write_serial)
 
-    def propose(self, in_sync: tuple[Member, ...], now_us: int) -> int:
+    def persist_proposal(self, in_sync: tuple[Member, ...], now_us: int) -> int:
         """Store the set of in-sync servers that this primary is about to propose; return the write's serial number.
 
         Wait for the write before sending the proposal to the witness. If the witness later loses its disk, the stored
@@ -217,12 +219,12 @@ class DataNode:
         proposal = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
         return self.persist(now_us, records=((PROPOSED, proposal.pack()),))
 
-    def _is_continued_by(self, register: Register) -> bool:
+    def _keeps_same_primary(self, register: Register) -> bool:
         """Return whether the membership record `register` is for the next epoch, with the same primary process."""
         current = self.register
         return current is not None and register.epoch == current.epoch + 1 and register.author == current.author
 
-    def promise(self, epoch: int, now_us: int) -> int:
+    def promise_epoch(self, epoch: int, now_us: int) -> int:
         """Persist a promise never to follow an epoch below `epoch`, and return the write's serial number (R5)."""
         self.promised = max(self.promised, epoch)
         return self.persist(now_us, records=((PROMISED, self.promised.to_bytes(8, "big")),))
@@ -234,16 +236,16 @@ class DataNode:
         assert self.commit_seq <= seq <= self.chain.head.seq, "the commit point must not decrease or pass the head (I4)"
         self.commit_seq = seq
 
-    def feed(self) -> None:
+    def feed_read_models(self) -> None:
         """Emit newly committed batches for the read models, in order and once each, up to a limit per call.
 
-        Call this before `BatchChain.release` evicts the batches from memory.
+        Call this before `BatchChain.evict_committed` evicts the batches from memory.
         """
         if self.fed_seq >= self.commit_seq:
             return
         batches: list[Batch] = []
         events = 0
-        for batch in self.chain.after(self.fed_seq):
+        for batch in self.chain.batches_after(self.fed_seq):
             if batch.last_seq > self.commit_seq or events >= FED_EVENTS_PER_TURN:
                 break
             events += len(batch.entries)
@@ -252,32 +254,32 @@ class DataNode:
             self.fed_seq = batches[-1].last_seq
             self.out.append(Committed(batches))
 
-    def fold_up_to(self, seq: int) -> bool:
+    def apply_up_to(self, seq: int) -> bool:
         """Apply batches up to event `seq`, a limited number per call. Return whether the state has reached `seq`."""
         if self.fold.seq >= seq:
             return True
         events = 0
-        for batch in self.chain.after(self.fold.seq):
+        for batch in self.chain.batches_after(self.fold.seq):
             if batch.last_seq > seq:
                 break
-            self.pass_log_time(batch.ts_us)
+            self.advance_log_time(batch.ts_us)
             self.fold.apply(batch)
             events += len(batch.entries)
             if events >= REPLAY_EVENTS_PER_TURN:
                 break
         return self.fold.seq >= seq
 
-    def pass_log_time(self, ts_us: int) -> None:
+    def advance_log_time(self, ts_us: int) -> None:
         """Advance the log's clock to `ts_us`, and trigger a hash of the application state if one is due.
 
         Servers hash their state at fixed intervals of that clock and compare the results. The caller must have applied
         every batch older than `ts_us`, and no partial batch. A node that is catching up skips intervals that ended long
         ago, because its peers have already discarded their hashes for them.
         """
-        before_us, self._fold_time_us = self._fold_time_us, ts_us
+        before_us, self._applied_log_time_us = self._applied_log_time_us, ts_us
         if self.on_digest_point is None or not before_us or not self.fold.seq:
             return  # digests are off, no earlier time shows that an interval has ended, or there is no batch to name
-        interval = interval_us(self.fold.seq)
+        interval = digest_interval_us(self.fold.seq)
         if ts_us // SNAPSHOT_INTERVAL_US > before_us // SNAPSHOT_INTERVAL_US:
             # A snapshot is written only from a compared state, so a due snapshot brings the digest forward.
             if is_snapshot_due(self.fold.seq, self._seq_at_snapshot_interval):
@@ -291,11 +293,11 @@ class DataNode:
             self.on_digest_point(batch_hash, ts_us)
 
     @property
-    def lagging(self) -> bool:
+    def has_unapplied_commits(self) -> bool:
         """Whether some committed events have not yet been applied to the state or passed to the read models."""
         return self.fold.seq < self.commit_seq or self.fed_seq < self.commit_seq
 
-    def drop_speculation(self) -> None:
+    def discard_uncommitted_state(self) -> None:
         """Reset the state if it includes uncommitted events, so that it is rebuilt from the log."""
         if self.fold.seq > self.commit_seq:
             self.fold = self.initial_state()

@@ -29,7 +29,7 @@ DIGESTS_KEPT: Final = 8
 """Digests kept per server, so that a slow server can still be compared with a fast one."""
 
 
-def interval_us(seq: int) -> int:
+def digest_interval_us(seq: int) -> int:
     """Return the interval between state digests, in µs of log time, for a log of `seq` events."""
     return SMALL_LOG_INTERVAL_US if seq < SMALL_LOG_EVENTS else INTERVAL_US
 
@@ -68,7 +68,7 @@ class DigestComparer:
     def add(self, digest: StateDigest) -> None:
         """Record a server's state digest and compare it with those taken at the same point. Ignore a duplicate."""
         node_digests = self._digests[digest.node]
-        node_digests[digest.point] = digest
+        node_digests[digest.comparison_key] = digest
         if len(node_digests) > DIGESTS_KEPT:
             del node_digests[next(iter(node_digests))]
         for peer in self._digests:
@@ -87,7 +87,7 @@ class DigestComparer:
             self.comparisons += 1
             self.mismatches += not comparison.is_equal
 
-    def differing(self) -> list[str]:
+    def differing_peers(self) -> list[str]:
         """Return the peers whose state differed from this server's in the latest comparison."""
         return sorted(peer for peer, comparison in self.latest.items() if not comparison.is_equal)
 
@@ -97,7 +97,7 @@ class DigestComparer:
         The result may include this server. The digests come from the most recent point in the log at which a majority
         of all servers agreed and at least one disagreed.
         """
-        differing_peers = self.differing()
+        differing_peers = self.differing_peers()
         if not differing_peers:
             return []
         for point in reversed(self._digests[self._own_name]):

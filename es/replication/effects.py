@@ -2,7 +2,7 @@
 
 The shell must carry them out in the order in which they are returned:
 
-    PersistWrite Write durably, in order and from a single writer, then call `persisted(serial)`. If
+    PersistWrite Write durably, in order and from a single writer, then call `on_persisted(serial)`. If
                  `write.truncate_after` is set, first export the removed batches to a quarantine file. A failed
                  write must end the process.
     PublishFrame Send the frame to every subscriber of the batch stream. It may be lost.

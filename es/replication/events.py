@@ -59,12 +59,12 @@ TYPES: dict[tuple[str, int], type[Any]] = {
 }
 
 
-def record(event: KernelEvent) -> Event:
+def encode_event(event: KernelEvent) -> Event:
     """Convert a kernel event to the generic form that the log stores."""
     return Event(type(event).__name__, 1, ACTOR, "", tuple(event))
 
 
-def read(entry: LogEntry) -> KernelEvent:
+def decode_event(entry: LogEntry) -> KernelEvent:
     """Decode the kernel event in a log entry. Raise UnknownEvent for an unknown type or version."""
     event_class = TYPES.get((entry.type, entry.version))
     if event_class is None:

@@ -8,7 +8,7 @@ from typing import Any
 from es.codec import Batch, LogEntry, Plain, new_tuple
 from es.exception_summary import summarize
 from es.log.snapshot import SnapshotUnusable
-from es.machine import Event, EventNotApplicable, Machine, UnknownEvent, pair_evolver
+from es.machine import Event, EventNotApplicable, Machine, UnknownEvent, get_evolve_pair
 from es.replication import events
 from es.replication.events import OutageExtended
 
@@ -57,14 +57,14 @@ class Fold:
         if first.request_id != second.request_id or first.application != second.application:
             return False
         machine = self.machines.get(first.application)
-        if machine is None or (evolve_pair := pair_evolver(machine)) is None:
+        if machine is None or (evolve_pair := get_evolve_pair(machine)) is None:
             return False
         first_event, second_event = new_tuple(Event, first[2:]), new_tuple(Event, second[2:])
         try:
             is_applied = evolve_pair(machine, first_event, second_event, self.seq + 1, ts_us)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.seq += 1
-            raise self._failure(first, error) from None
+            raise self._wrap_error(first, error) from None
         if is_applied:
             self.seq += 2
         return is_applied
@@ -74,7 +74,7 @@ class Fold:
         self.seq += 1
         try:
             if entry.application == events.APPLICATION:
-                event = events.read(entry)
+                event = events.decode_event(entry)
                 if isinstance(event, OutageExtended):
                     for machine in self.machines.values():
                         machine.extend(event.by_us)
@@ -83,9 +83,9 @@ class Fold:
             else:
                 raise UnknownEvent(f"unknown application {entry.application!r}")
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            raise self._failure(entry, error) from None
+            raise self._wrap_error(entry, error) from None
 
-    def _failure(self, entry: LogEntry, error: Exception) -> UnknownEvent:
+    def _wrap_error(self, entry: LogEntry, error: Exception) -> UnknownEvent:
         failure = error if isinstance(error, UnknownEvent) else EventNotApplicable(summarize(error))
         failure.where = (
             f"event {self.seq} (application {entry.application!r}, type {entry.type!r}, version {entry.version!r})"

@@ -28,17 +28,17 @@ class LogClock:
     """The clock that timestamps a primary's batches (R13).
 
     It reads the wall clock once, at the start, and then advances with the monotonic boot clock. If the two come to
-    differ, the primary corrects it gradually with `slow_down` and `step`. It never runs backwards.
+    differ, the primary corrects it gradually with `slow_down` and `step_forward`. It never runs backwards.
     """
 
     anchor_boot_us: int
     anchor_ts_us: int
     wall_offset_us: int
-    _read_us: int = field(init=False)
-    _agreed_us: int = field(init=False)
+    _last_read_us: int = field(init=False)
+    _last_in_sync_us: int = field(init=False)
 
     def __post_init__(self) -> None:
-        self._read_us = self._agreed_us = self.anchor_boot_us
+        self._last_read_us = self._last_in_sync_us = self.anchor_boot_us
 
     @classmethod
     def start(cls, last_ts_us: int, now: ClockReading) -> LogClock:
@@ -58,14 +58,14 @@ class LogClock:
 
         Nothing is taken back while `has_deadlines(now.boot_us)`, because that would delay the deadlines.
         """
-        elapsed_us = now.boot_us - self._read_us
+        elapsed_us = now.boot_us - self._last_read_us
         if elapsed_us <= 0:
             return
-        self._read_us = now.boot_us
+        self._last_read_us = now.boot_us
         skew_us = self.skew_us(now)
         if -AGREEMENT_US <= skew_us <= AGREEMENT_US:
-            self._agreed_us = now.boot_us
-        elif skew_us > 0 and now.boot_us - self._agreed_us >= SLOW_AFTER_US and not has_deadlines(now.boot_us):
+            self._last_in_sync_us = now.boot_us
+        elif skew_us > 0 and now.boot_us - self._last_in_sync_us >= SLOW_AFTER_US and not has_deadlines(now.boot_us):
             self.anchor_ts_us -= min(skew_us, elapsed_us - elapsed_us // SLOWDOWN)
 
     def due_step_us(self, now: ClockReading) -> int:
@@ -73,21 +73,21 @@ class LogClock:
 
         Steps are limited because they cannot be undone quickly if it was the wall clock that was wrong.
         """
-        if now.boot_us - self._agreed_us < STEP_AFTER_US:
+        if now.boot_us - self._last_in_sync_us < STEP_AFTER_US:
             return 0
         behind_us = -self.skew_us(now)
         return min(behind_us, STEP_AFTER_US) if behind_us > AGREEMENT_US else 0
 
-    def step(self, by_us: int, now: ClockReading) -> None:
+    def step_forward(self, by_us: int, now: ClockReading) -> None:
         """Move log time forward."""
         self.anchor_ts_us += by_us
-        self._agreed_us = now.boot_us
+        self._last_in_sync_us = now.boot_us
 
-    def boot_us(self, ts_us: int) -> int:
+    def to_boot_us(self, ts_us: int) -> int:
         """Convert log time `ts_us` to µs since boot."""
         return ts_us - self.anchor_ts_us + self.anchor_boot_us
 
-    def jump_us(self, now: ClockReading) -> int:
+    def detect_jump_us(self, now: ClockReading) -> int:
         """Return how far the wall clock has jumped since the last reported jump, or 0 if within CLOCK_JUMP_US."""
         jump = now.wall_us - now.boot_us - self.wall_offset_us
         if abs(jump) <= CLOCK_JUMP_US:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from es.codec import Batch, LogEntry
 from es.log.base import EMPTY
-from es.log.chain_rules import broken_link, head_of
+from es.log.chain_rules import find_link_error, head_of
 from es.replication import events
 from es.replication.events import EpochStarted
 
@@ -28,7 +28,7 @@ def check_history(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every violation in a committed log, in order. `batches` must start at the beginning of the log."""
     checker = LogInvariantChecker()
     for batch in batches:
-        yield from checker.broken_by(batch)
+        yield from checker.check_batch(batch)
 
 
 class LogInvariantChecker:
@@ -37,9 +37,9 @@ class LogInvariantChecker:
     def __init__(self) -> None:
         self._head = EMPTY
 
-    def broken_by(self, batch: Batch) -> Iterator[BrokenRule]:
+    def check_batch(self, batch: Batch) -> Iterator[BrokenRule]:
         """Check the next batch and yield its violations."""
-        if link_error := broken_link(self._head, batch):
+        if link_error := find_link_error(self._head, batch):
             yield BrokenRule(batch.first_seq, "chain", link_error)
         is_epoch_start = batch.epoch != self._head.epoch
         for entry in batch.entries:
@@ -55,7 +55,7 @@ def _check_entry(batch: Batch, entry: LogEntry, *, is_epoch_start: bool) -> Iter
         problem = "does not begin with an EpochStarted event" if is_epoch_start else "has a second EpochStarted event"
         yield BrokenRule(seq, "epoch", f"epoch {batch.epoch} {problem}")
     elif is_epoch_started_event:
-        event = events.read(entry)
+        event = events.decode_event(entry)
         assert isinstance(event, EpochStarted)
         if event.primary not in event.in_sync:
             yield BrokenRule(seq, "epoch", f"the primary of epoch {batch.epoch}, {event.primary}, is not in sync")

@@ -18,7 +18,7 @@ from es.codec import HASH_BYTES
 from es.errors import RemoteProtocolError
 from es.limits import CHECKPOINT_BYTES_MAX, FETCH_BATCHES_MAX, MEMBERS_MAX
 from es.limits import NAME_CHARS_MAX as NAME_CHARS_MAX
-from es.safe_msgpack import unpack_whole
+from es.safe_msgpack import unpack_single_value
 
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
 """The maximum length of a process run id, which consists of the node name and the start time on both clocks."""
@@ -194,7 +194,7 @@ class StateDigest(NamedTuple):
     digest: bytes
 
     @property
-    def point(self) -> tuple[int, bytes, str]:
+    def comparison_key(self) -> tuple[int, bytes, str]:
         """The fields that must match for two digests to be comparable."""
         return self.seq, self.hash, self.layout
 
@@ -313,106 +313,109 @@ def sender_of(message: Message) -> str | None:
     return None
 
 
-def _name(value: Any) -> str:
+def _as_name(value: Any) -> str:
     if type(value) is str and 0 < len(value) <= NAME_CHARS_MAX:
         return value
     raise ValueError(f"expected a name of 1 to {NAME_CHARS_MAX} characters")
 
 
-def _run_id(value: Any) -> str:
+def _as_run_id(value: Any) -> str:
     if type(value) is str and len(value) <= LIFE_CHARS_MAX:
         return value
     raise ValueError("expected a process run id")
 
 
-def _layout(value: Any) -> str:
+def _as_layout(value: Any) -> str:
     if type(value) is str and len(value) <= LAYOUT_CHARS_MAX:
         return value
     raise ValueError(f"expected a snapshot format version of at most {LAYOUT_CHARS_MAX} characters")
 
 
-def _number(value: Any) -> int:
+def _as_number(value: Any) -> int:
     if type(value) is int and 0 <= value < NUMBER_END:
         return value
     raise ValueError(f"expected an integer from 0 to {NUMBER_END - 1}")
 
 
-def _hash(value: Any) -> bytes:
+def _as_hash(value: Any) -> bytes:
     if type(value) is bytes and len(value) == HASH_BYTES:
         return value
     raise ValueError(f"expected a hash of {HASH_BYTES} bytes")
 
 
-def _bytes(value: Any) -> bytes:
+def _as_bytes(value: Any) -> bytes:
     if type(value) is bytes:
         return value
     raise ValueError("expected bytes")
 
 
-def _checkpoint(value: Any) -> bytes:
-    if len(_bytes(value)) <= CHECKPOINT_BYTES_MAX:
-        return _bytes(value)
+def _as_checkpoint(value: Any) -> bytes:
+    if len(_as_bytes(value)) <= CHECKPOINT_BYTES_MAX:
+        return _as_bytes(value)
     raise ValueError(f"the checkpoint exceeds {CHECKPOINT_BYTES_MAX} bytes")
 
 
-def _tuple(value: Any) -> tuple[Any, ...]:
+def _as_tuple(value: Any) -> tuple[Any, ...]:
     if type(value) is tuple:
         return value
     raise ValueError("expected an array")
 
 
-def _member(value: Any) -> Member:
-    node, incarnation = _tuple(value)
-    return Member(_name(node), _name(incarnation))
+def _as_member(value: Any) -> Member:
+    node, incarnation = _as_tuple(value)
+    return Member(_as_name(node), _as_name(incarnation))
 
 
-def _members(value: Any) -> tuple[Member, ...]:
-    if len(_tuple(value)) > MEMBERS_MAX:
+def _as_members(value: Any) -> tuple[Member, ...]:
+    if len(_as_tuple(value)) > MEMBERS_MAX:
         raise ValueError(f"the member list has more than {MEMBERS_MAX} entries")
-    members = tuple(_member(item) for item in value)
+    members = tuple(_as_member(item) for item in value)
     if list(members) != sorted(set(members)):
         raise ValueError("the list of cluster members must be sorted and have no duplicates")
     return members
 
 
-def _batch_list(value: Any) -> tuple[bytes, ...]:
-    if len(_tuple(value)) > FETCH_BATCHES_MAX:
+def _as_batch_list(value: Any) -> tuple[bytes, ...]:
+    if len(_as_tuple(value)) > FETCH_BATCHES_MAX:
         raise ValueError(f"the message has more than {FETCH_BATCHES_MAX} batches")
-    return tuple(_bytes(item) for item in value)
+    return tuple(_as_bytes(item) for item in value)
 
 
-def _register(value: Any) -> Register:
-    cluster_id, epoch, primary, in_sync, generation, author = _tuple(value)
+def _as_register(value: Any) -> Register:
+    cluster_id, epoch, primary, in_sync, generation, author = _as_tuple(value)
     return Register(
-        cluster_id=_name(cluster_id),
-        epoch=_number(epoch),
-        primary=_member(primary),
-        in_sync=_members(in_sync),
-        witness_generation=_number(generation),
-        author=_run_id(author),
+        cluster_id=_as_name(cluster_id),
+        epoch=_as_number(epoch),
+        primary=_as_member(primary),
+        in_sync=_as_members(in_sync),
+        witness_generation=_as_number(generation),
+        author=_as_run_id(author),
     )
 
 
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
-    "frame": (Frame, (_name, _number, _number, _bytes)),
-    "beacon": (Beacon, (_register, _number, _hash, _number, _number, _number)),
-    "ack": (Ack, (_name, _number, _member, _number, _hash)),
-    "beacon-ack": (BeaconAck, (_name, _number, _member, _number, _number, _hash, _number)),
-    "fetch": (Fetch, (_name, _number, _member, _number, _hash)),
-    "batches": (Batches, (_name, _number, _number, _number, _hash, _number, _batch_list)),
-    "mismatch": (Mismatch, (_name, _number, _hash, _number, _hash)),
-    "rolled-back": (RolledBack, (_name, _number, _member, _number)),
-    "checkpointed": (Checkpointed, (_name, _checkpoint)),
-    "state-digest": (StateDigest, (_name, _name, _number, _hash, _layout, _hash)),
-    "outdated": (Outdated, (_name, _number)),
-    "heartbeat": (Heartbeat, (_name, _number, _member)),
-    "prevote": (Prevote, (_name, _number, _member)),
-    "granted": (Granted, (_name, _number, _member)),
-    "compare-and-swap": (CompareAndSwap, (_name, _number, _member, _member, _members, _run_id, _number)),
-    "leaving": (Leaving, (_name, _number, _member)),
-    "registered": (Registered, (_register, _number)),
-    "challenge": (Challenge, (_name, _name)),
-    "unregistered": (Unregistered, (_name, _member, _name, _number, _number)),
+    "frame": (Frame, (_as_name, _as_number, _as_number, _as_bytes)),
+    "beacon": (Beacon, (_as_register, _as_number, _as_hash, _as_number, _as_number, _as_number)),
+    "ack": (Ack, (_as_name, _as_number, _as_member, _as_number, _as_hash)),
+    "beacon-ack": (BeaconAck, (_as_name, _as_number, _as_member, _as_number, _as_number, _as_hash, _as_number)),
+    "fetch": (Fetch, (_as_name, _as_number, _as_member, _as_number, _as_hash)),
+    "batches": (Batches, (_as_name, _as_number, _as_number, _as_number, _as_hash, _as_number, _as_batch_list)),
+    "mismatch": (Mismatch, (_as_name, _as_number, _as_hash, _as_number, _as_hash)),
+    "rolled-back": (RolledBack, (_as_name, _as_number, _as_member, _as_number)),
+    "checkpointed": (Checkpointed, (_as_name, _as_checkpoint)),
+    "state-digest": (StateDigest, (_as_name, _as_name, _as_number, _as_hash, _as_layout, _as_hash)),
+    "outdated": (Outdated, (_as_name, _as_number)),
+    "heartbeat": (Heartbeat, (_as_name, _as_number, _as_member)),
+    "prevote": (Prevote, (_as_name, _as_number, _as_member)),
+    "granted": (Granted, (_as_name, _as_number, _as_member)),
+    "compare-and-swap": (
+        CompareAndSwap,
+        (_as_name, _as_number, _as_member, _as_member, _as_members, _as_run_id, _as_number),
+    ),
+    "leaving": (Leaving, (_as_name, _as_number, _as_member)),
+    "registered": (Registered, (_as_register, _as_number)),
+    "challenge": (Challenge, (_as_name, _as_name)),
+    "unregistered": (Unregistered, (_as_name, _as_member, _as_name, _as_number, _as_number)),
 }
 _KIND = {message: kind for kind, (message, _) in _SCHEMA.items()}
 
@@ -426,7 +429,7 @@ def pack(message: Message) -> bytes:
 def unpack(data: bytes) -> Message:
     """Decode and validate a message. Invalid input raises RemoteProtocolError, never any other exception."""
     try:
-        kind, *fields = unpack_whole(data)
+        kind, *fields = unpack_single_value(data)
         if type(kind) is not str or kind not in _SCHEMA:
             raise ValueError("unknown message kind")  # omit the value: it may be nested too deeply to print
         message, checks = _SCHEMA[kind]
@@ -438,11 +441,11 @@ def unpack(data: bytes) -> Message:
 def unpack_register(data: bytes) -> Register:
     """Decode a stored membership record (`Register`). Raise RemoteProtocolError if it is invalid."""
     try:
-        return _register(unpack_whole(data))
+        return _as_register(unpack_single_value(data))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"invalid cluster membership record (register): {error}") from None
 
 
-def members(*members: Member) -> tuple[Member, ...]:
+def sorted_members(*members: Member) -> tuple[Member, ...]:
     """Return the members in canonical form: sorted and without duplicates."""
     return tuple(sorted(set(members)))

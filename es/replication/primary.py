@@ -30,7 +30,7 @@ from es.machine import Refused
 from es.replication import events
 from es.replication.application_runner import ApplicationRunner
 from es.replication.clock_reading import LONG_AGO_US, ClockReading
-from es.replication.commit_point import commit_point, copies
+from es.replication.commit_point import commit_point, count_copies
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, EmitBeacon, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent
@@ -46,7 +46,7 @@ from es.replication.messages import (
     Mismatch,
     Register,
     RolledBack,
-    members,
+    sorted_members,
 )
 
 DISKS_HEARD_MAX = 4
@@ -111,23 +111,23 @@ class PrimaryRole:
         self.reads: deque[PendingRead] = deque()
         self.peers: dict[Member, PeerProgress] = {}
         self._highest_acked_seq: dict[Member, int] = {}
-        self._replaced: set[Member] = set()
-        self._departed: set[Member] = set()
+        self._replaced_members: set[Member] = set()
+        self._departed_members: set[Member] = set()
         self.leaves = False
         self.heir: str | None = None
-        self._successor_search_us: int | None = None
+        self._successor_search_start_us: int | None = None
         self.pending: Member | None = None
         self.opened = False
-        self._answers: list[ClientAnswer] = []
+        self._open_batch_answers: list[ClientAnswer] = []
         self._previous_batch_requests = 0
-        self._waiting = 0
-        self._joined_at_seq = 0
-        self._proposed_serial = 0
+        self._unanswered_count = 0
+        self._join_target_seq = 0
+        self._proposal_write_serial = 0
         self._timeouts_start_us = now.boot_us
         self._swap_sent_us = LONG_AGO_US
         self._next_beacon_us = now.boot_us
-        self._stall_counted_us = now.boot_us
-        self._ticked_us = now.boot_us
+        self._last_extension_at_us = now.boot_us
+        self._last_tick_us = now.boot_us
         self._pending_extension_us = 0
         ts_us = self._log_time_us(now)
         # A client may need one retry interval to find this primary, however short the outage. A new log had none.
@@ -136,9 +136,9 @@ class PrimaryRole:
         self._start_epoch(now, cause, outage_us, silence_us // 1000, promote_us // 1000)
 
     @property
-    def waiting(self) -> int:
+    def unanswered_count(self) -> int:
         """The number of accepted requests, including reads, that have not been answered yet."""
-        return self._waiting
+        return self._unanswered_count
 
     # -- requests
 
@@ -148,30 +148,30 @@ class PrimaryRole:
         Return None if the reply will follow in a `SendAnswers` effect. Any other result is a rejection that had no
         effect and can be sent immediately.
         """
-        if self._waiting >= WAITERS_MAX:
+        if self._unanswered_count >= WAITERS_MAX:
             return BUSY
         batch = self.open_batch
         if batch is None or batch.bytes >= _FULL_BYTES or len(batch.entries) >= _FULL_ENTRIES:
-            batch = self._next_batch(now)
+            batch = self._rotate_batch(now)
             if batch is None:
                 return BUSY
         decision = self._applications.decide(batch, waiter, application, command, now.boot_us)
         if type(decision) is ClientAnswer:  # events were recorded, so the reply waits for this batch
-            self._answers.append(decision)
+            self._open_batch_answers.append(decision)
         elif isinstance(decision, Refused):
             return decision.answer
         else:
             # The decision may have read uncommitted events, so its reply waits until they commit (R1).
             self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, decision.answer, decision.seq)))
-        self._waiting += 1
+        self._unanswered_count += 1
         return None
 
-    def _next_batch(self, now: ClockReading) -> BatchBuilder | None:
+    def _rotate_batch(self, now: ClockReading) -> BatchBuilder | None:
         """Seal the full batch, if any, and open another. Return None if too many batches are in flight."""
         if self.open_batch is not None:
             if len(self.flights) >= TAIL_BATCHES_MAX:
                 return None
-            self._seal(now)
+            self._seal_batch(now)
         return self._start_batch(now)
 
     def _start_batch(self, now: ClockReading) -> BatchBuilder:
@@ -179,21 +179,21 @@ class PrimaryRole:
 
         Every request added to the batch is decided as of the batch's timestamp (R13).
         """
-        batch = self._new_batch(now)
-        jump_us = self.clock.jump_us(now)
+        batch = self._open_empty_batch(now)
+        jump_us = self.clock.detect_jump_us(now)
         if jump_us:
             self._record_kernel_event(batch, ClockAnomaly(jump_us))
         self._schedule_extension(self._stall_duration_us(now.boot_us), now)
         self._extend_deadlines(batch)
-        self._expire(batch, now.boot_us)
+        self._record_timer_events(batch, now.boot_us)
         return batch
 
-    def _new_batch(self, now: ClockReading) -> BatchBuilder:
+    def _open_empty_batch(self, now: ClockReading) -> BatchBuilder:
         node = self.node
         head = node.chain.head
         batch = self.open_batch = BatchBuilder(node.epoch, head.seq + 1, head.hash, self._log_time_us(now))
         node.last_ts_us = batch.ts_us
-        node.pass_log_time(batch.ts_us)
+        node.advance_log_time(batch.ts_us)
         return batch
 
     def _extend_deadlines(self, batch: BatchBuilder) -> None:
@@ -202,14 +202,14 @@ class PrimaryRole:
         Call this before adding timer events to the batch, so that nothing expires because of the outage (R13).
         """
         if self._pending_extension_us:
-            self._applications.extend(batch, self._pending_extension_us)
+            self._applications.extend_deadlines(batch, self._pending_extension_us)
             self._pending_extension_us = 0
 
-    def _expire(self, batch: BatchBuilder, now_us: int) -> None:
-        self._applications.expire(batch, DUE_EVENTS_PER_BATCH + self._previous_batch_requests, now_us)
+    def _record_timer_events(self, batch: BatchBuilder, now_us: int) -> None:
+        self._applications.record_timer_events(batch, DUE_EVENTS_PER_BATCH + self._previous_batch_requests, now_us)
 
     def _record_kernel_event(self, batch: BatchBuilder, event: KernelEvent) -> None:
-        self.node.fold.evolve(batch.add(events.APPLICATION, events.record(event)), batch.ts_us)
+        self.node.fold.evolve(batch.add(events.APPLICATION, events.encode_event(event)), batch.ts_us)
 
     # -- batches
 
@@ -225,28 +225,28 @@ class PrimaryRole:
         if not batch.entries:  # opened only for reads or refusals, so there is nothing to write
             self.open_batch = None
             self._release_reads(now.boot_us)
-        elif not self.node.writing and len(self.flights) < PIPELINED_BATCHES:
-            self._seal(now)
+        elif not self.node.is_writing and len(self.flights) < PIPELINED_BATCHES:
+            self._seal_batch(now)
 
-    def _seal(self, now: ClockReading) -> None:
+    def _seal_batch(self, now: ClockReading) -> None:
         assert self.open_batch is not None
         batch = self.open_batch.seal()
         node = self.node
         node.chain.append(batch)
-        self.flights.append(InFlightBatch(batch, now.boot_us, self._answers))
-        self._previous_batch_requests = len(self._answers)
-        self.open_batch, self._answers = None, []
+        self.flights.append(InFlightBatch(batch, now.boot_us, self._open_batch_answers))
+        self._previous_batch_requests = len(self._open_batch_answers)
+        self.open_batch, self._open_batch_answers = None, []
         node.persist(now.boot_us, (batch,))
         node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
     def on_persisted(self, now: ClockReading) -> None:
         """Handle a completed disk write: commit the batches that are now replicated, and start writing the next one."""
-        self._advance(now)
+        self._advance_commit_point(now)
 
     # -- committing
 
     @property
-    def required(self) -> set[Member]:
+    def required_members(self) -> set[Member]:
         """The members that must store a batch before it commits: those in sync, and the one joining them, if any."""
         assert self.node.register is not None
         required_members = set(self.node.register.in_sync)
@@ -256,11 +256,11 @@ class PrimaryRole:
 
     def _acked_seqs(self) -> dict[Member, int]:
         """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
-        return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced}
+        return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced_members}
 
     def copies_of(self, seq: int) -> int:
         """Return the number of nodes known to store event `seq` durably."""
-        return copies(self.node.me, seq, self._required_with_all_disks(), self._acked_seqs())
+        return count_copies(self.node.me, seq, self._required_with_all_disks(), self._acked_seqs())
 
     def _required_with_all_disks(self) -> set[Member]:
         """Return the members that commits wait for, plus the same nodes under any other disk id seen in this epoch.
@@ -269,11 +269,11 @@ class PrimaryRole:
         cannot tell which disk is the current one. It therefore counts the node as holding a copy of an event only after
         all of its disks have acknowledged the event.
         """
-        required_members = self.required
+        required_members = self.required_members
         nodes = {member.node for member in required_members}
         return required_members | {member for member in self.peers if member.node in nodes}
 
-    def _advance(self, now: ClockReading) -> None:
+    def _advance_commit_point(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).
 
         Nothing commits until this node has stored the current membership record (`Register`). A witness that loses its
@@ -282,20 +282,20 @@ class PrimaryRole:
         """
         node = self.node
         acked = self._acked_seqs()
-        commit_seq = commit_point(node.me, node.chain.durable.seq, self.required, acked)
+        commit_seq = commit_point(node.me, node.chain.durable.seq, self.required_members, acked)
         if commit_seq > node.commit_seq and node.register_is_durable:
             # Measure a slow commit now, while its batch is still in flight (R13).
             self._schedule_extension(self._stall_duration_us(now.boot_us), now)
             node.commit_to(commit_seq)
-            node.feed()
+            node.feed_read_models()
             while self.flights and self.flights[0].batch.last_seq <= commit_seq:
                 in_flight = self.flights.popleft()
                 if in_flight.answers:
-                    self._waiting -= len(in_flight.answers)
+                    self._unanswered_count -= len(in_flight.answers)
                     copy_count = self.copies_of(in_flight.batch.last_seq)
                     node.out.append(SendAnswers(in_flight.batch, copy_count, in_flight.answers, in_flight.sealed_us))
-            node.chain.release(commit_seq)
-            if not self.opened and commit_seq >= self._opening_seq:
+            node.chain.evict_committed(commit_seq)
+            if not self.opened and commit_seq >= self._first_batch_end_seq:
                 self.opened = True
         self._release_reads(now.boot_us)
         self.flush(now)
@@ -307,7 +307,7 @@ class PrimaryRole:
         answers: list[ClientAnswer] = []
         while self.reads and self.reads[0].needs_seq <= self.node.commit_seq:
             answers.append(self.reads.popleft().answer)
-        self._waiting -= len(answers)
+        self._unanswered_count -= len(answers)
         self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
 
     def may_read(self, now_us: int) -> bool:
@@ -322,7 +322,7 @@ class PrimaryRole:
         return all(
             member == self.node.me
             or ((peer := self.peers.get(member)) is not None and peer.beacon_us > lease_cutoff_us)
-            for member in self.required
+            for member in self.required_members
         )
 
     # -- messages from backups
@@ -339,27 +339,29 @@ class PrimaryRole:
         peer = self.peers.get(member)
         if peer is None:
             if len(self.peers) >= MEMBERS_HEARD_MAX:
-                node.ignore("too many members")
+                node.count_ignored("too many members")
                 return None
-            self._forget_oldest_of(member.node)
+            self._trim_progress_records(member.node)
             peer = self.peers[member] = PeerProgress()
-            self._replaced |= {
+            self._replaced_members |= {
                 old_member
                 for old_member in node.register.in_sync
                 if old_member.node == member.node and old_member not in (member, node.me)
             }
-        if member in self._replaced:
-            node.ignore("disk replaced")
+        if member in self._replaced_members:
+            node.count_ignored("disk replaced")
             return None
         return peer
 
-    def _forget_oldest_of(self, node: str) -> None:
+    def _trim_progress_records(self, node: str) -> None:
         """Limit the progress records kept for `node` by dropping its oldest one, if it has too many.
 
         A node gets a new record whenever it reports a new disk id. Records that commits depend on are never dropped.
         The limit applies to each node separately, so a faulty node cannot displace the records of the others.
         """
-        unneeded_members = [member for member in self.peers if member.node == node and member not in self.required]
+        unneeded_members = [
+            member for member in self.peers if member.node == node and member not in self.required_members
+        ]
         if len(unneeded_members) >= DISKS_HEARD_MAX:
             del self.peers[unneeded_members[0]]
 
@@ -367,14 +369,14 @@ class PrimaryRole:
         """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
         peer = self._progress_of(ack.member)
         if peer is not None and self._record_ack(ack.member, peer, ack.durable_seq, ack.hash):
-            self._consider_pending(ack.member, now.boot_us)
-            self._advance(now)
+            self._start_join_if_ready(ack.member, now.boot_us)
+            self._advance_commit_point(now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
         """Record a backup's progress and renew the read lease, counted from when the heartbeat was sent (R7)."""
         # This process cannot have sent that heartbeat, and its time would make the lease last too long.
         if ack.sent_us > now.boot_us:
-            self.node.ignore("acknowledged a beacon of the future")
+            self.node.count_ignored("acknowledged a beacon of the future")
             return
         peer = self._progress_of(ack.member)
         if peer is None:
@@ -383,14 +385,14 @@ class PrimaryRole:
         peer.beacon_us = max(peer.beacon_us, ack.sent_us)
         peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
         self._consider_successor(ack)
-        self._consider_pending(ack.member, now.boot_us)
-        self._advance(now)
+        self._start_join_if_ready(ack.member, now.boot_us)
+        self._advance_commit_point(now)
 
     def _record_ack(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
         if durable_seq <= peer.durable_seq:  # a repeated or reordered acknowledgement
             return False
         if self.node.chain.hash_at(durable_seq) != hash_:
-            self.node.ignore("acknowledged another chain")
+            self.node.count_ignored("acknowledged another chain")
             return False
         peer.durable_seq = durable_seq
         self._highest_acked_seq[member] = max(durable_seq, self._highest_acked_seq.get(member, 0))
@@ -407,10 +409,10 @@ class PrimaryRole:
             return
         acked_seq = self._highest_acked_seq.get(fetch.member, 0)
         if fetch.after_seq < acked_seq:
-            node.ignore("rolled back")
-            node.tell(fetch.member.node, RolledBack(node.cluster_id, node.epoch, fetch.member, acked_seq))
+            node.count_ignored("rolled back")
+            node.send_to_peer(fetch.member.node, RolledBack(node.cluster_id, node.epoch, fetch.member, acked_seq))
         elif node.chain.hash_at(fetch.after_seq) == fetch.hash:
-            batches = node.chain.slice_after(fetch.after_seq)
+            batches = node.chain.encoded_batches_after(fetch.after_seq)
             head_seq = node.chain.head.seq
             reply = Batches(
                 cluster_id=node.cluster_id,
@@ -421,22 +423,22 @@ class PrimaryRole:
                 head_seq=head_seq,
                 batches=batches,
             )
-            node.tell(fetch.member.node, reply)
+            node.send_to_peer(fetch.member.node, reply)
         else:
-            end = node.chain.end_at_or_below(fetch.after_seq)
-            node.tell(fetch.member.node, Mismatch(node.cluster_id, node.epoch, fetch.hash, end.seq, end.hash))
+            end = node.chain.boundary_at_or_before(fetch.after_seq)
+            node.send_to_peer(fetch.member.node, Mismatch(node.cluster_id, node.epoch, fetch.hash, end.seq, end.hash))
 
     # -- handover (R11)
 
-    def leave(self, now: ClockReading) -> None:
+    def start_handover(self, now: ClockReading) -> None:
         """Start a handover: stop accepting requests, finish those in flight, then find a fully caught-up backup."""
         self.leaves = True
         self._seek_successor(now)
 
-    def stay(self) -> None:
+    def cancel_handover(self) -> None:
         """Cancel the handover and continue as primary."""
         self.leaves = False
-        self.heir = self._successor_search_us = None
+        self.heir = self._successor_search_start_us = None
 
     @property
     def _is_drained(self) -> bool:
@@ -448,15 +450,15 @@ class PrimaryRole:
         Only replies to this or a later heartbeat can select the successor. An older reply is not enough, because the
         backup's disk may have lost data since it was sent.
         """
-        if self.leaves and self._successor_search_us is None and self._is_drained:
-            self._successor_search_us = now.boot_us
+        if self.leaves and self._successor_search_start_us is None and self._is_drained:
+            self._successor_search_start_us = now.boot_us
             self._emit_beacon(now)
 
     def _consider_successor(self, ack: BeaconAck) -> None:
         head, register = self.node.chain.head, self.node.register
         assert register is not None
         is_caught_up = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
-        is_recent = self._successor_search_us is not None and ack.sent_us >= self._successor_search_us
+        is_recent = self._successor_search_start_us is not None and ack.sent_us >= self._successor_search_start_us
         if is_caught_up and is_recent and self._is_drained and ack.member in register.in_sync:
             self.heir = ack.member.node
 
@@ -465,12 +467,12 @@ class PrimaryRole:
 
         Commits keep waiting for that backup until the witness confirms its removal.
         """
-        self._departed.add(member)
-        self._change_in_sync(now_us)
+        self._departed_members.add(member)
+        self._request_in_sync_change(now_us)
 
     # -- the in-sync set
 
-    def _consider_pending(self, member: Member, now_us: int) -> None:
+    def _start_join_if_ready(self, member: Member, now_us: int) -> None:
         """Start adding the backup `member` to the in-sync set, if it is responsive and nearly caught up (R4).
 
         From now on, commits also wait for this backup, so it cannot fall behind again. The witness is asked to add it
@@ -486,10 +488,10 @@ class PrimaryRole:
         if durable_seq < node.commit_seq or batches_behind > JOIN_WINDOW_BATCHES or self._is_late(member, now_us):
             return
         self.pending = member
-        self._joined_at_seq = node.chain.head.seq
-        self._proposed_serial = node.propose(members(*self.required), now_us)
+        self._join_target_seq = node.chain.head.seq
+        self._proposal_write_serial = node.persist_proposal(sorted_members(*self.required_members), now_us)
 
-    def _change_in_sync(self, now_us: int) -> None:
+    def _request_in_sync_change(self, now_us: int) -> None:
         """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
 
         A backup that has shut down or had its disk replaced is removed without waiting for the `shrink` timeout. The
@@ -499,21 +501,25 @@ class PrimaryRole:
         assert node.register is not None
         if now_us - self._swap_sent_us < 2 * node.timing.beacon_us:
             return
-        departed_members = self._replaced | self._departed
+        departed_members = self._replaced_members | self._departed_members
         late_members = {
             peer
-            for peer in self.required
+            for peer in self.required_members
             if peer != node.me and (peer in departed_members or self._is_late(peer, now_us))
         }
         if late_members:
             # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
             new_in_sync = set(node.register.in_sync) - late_members
-        elif self.pending is not None and self._is_caught_up(self.pending) and node.is_durable(self._proposed_serial):
-            new_in_sync = self.required
+        elif (
+            self.pending is not None
+            and self._is_caught_up(self.pending)
+            and node.is_durable(self._proposal_write_serial)
+        ):
+            new_in_sync = self.required_members
         else:
             return
         self._swap_sent_us = now_us
-        node.swap(node.me, members(*new_in_sync, node.me))
+        node.request_register_swap(node.me, sorted_members(*new_in_sync, node.me))
 
     def _is_late(self, member: Member, now_us: int) -> bool:
         """Return whether a heartbeat or a batch has gone unacknowledged for longer than the `shrink` timeout (R3)."""
@@ -529,7 +535,7 @@ class PrimaryRole:
     def _is_caught_up(self, member: Member) -> bool:
         peer = self.peers[member]
         # The events must be applied too, or a takeover would have to wait for a long replay.
-        return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
+        return peer.durable_seq >= self._join_target_seq and peer.applied_seq >= self._join_target_seq
 
     def on_register(self, register: Register, now: ClockReading) -> None:
         """Start the next epoch after the witness accepted this primary's membership change (R6b).
@@ -545,7 +551,7 @@ class PrimaryRole:
         node.adopt(register, now.boot_us)
         # The open batch belongs to the old epoch, so it must be sealed before the new epoch's first batch.
         if has_open_batch:
-            self._seal(now)
+            self._seal_batch(now)
         self._start_epoch(now, cause, 0, 0, 0)
 
     def _start_epoch(self, now: ClockReading, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
@@ -553,20 +559,20 @@ class PrimaryRole:
         assert node.register is not None and self.open_batch is None
         # Acknowledgements and leases count only in the epoch in which they were given (R1, R7).
         self.peers = {}
-        self._replaced, self._departed = set(), set()
-        self.heir = self._successor_search_us = None
+        self._replaced_members, self._departed_members = set(), set()
+        self.heir = self._successor_search_start_us = None
         self.pending = None
         self._timeouts_start_us = now.boot_us
         self._schedule_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
-        batch = self._new_batch(now)
+        batch = self._open_empty_batch(now)
         self._record_kernel_event(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
         self._extend_deadlines(batch)
         if cause in ("shrink", "grow"):
             self._record_kernel_event(batch, InSyncChanged(in_sync))
-        self._opening_seq = batch.last_seq
+        self._first_batch_end_seq = batch.last_seq
         self._emit_beacon(now)
-        self._seal(now)
+        self._seal_batch(now)
 
     # -- time
 
@@ -581,8 +587,8 @@ class PrimaryRole:
         """Step log time forward if it is behind the wall clock. The step is logged like an outage (R13)."""
         step_us = self.clock.due_step_us(now)
         # The clock is corrected only while no deadline is pending, so that holds keep their length.
-        if step_us and self._may_expire(now.boot_us) and not self._has_deadlines(now.boot_us):
-            self.clock.step(step_us, now)
+        if step_us and self._may_open_timer_batch(now.boot_us) and not self._has_deadlines(now.boot_us):
+            self.clock.step_forward(step_us, now)
             self._pending_extension_us += step_us
             self._start_batch(now)
 
@@ -592,15 +598,15 @@ class PrimaryRole:
         Deadlines are postponed by this amount, so time for which they were already postponed is left out. An
         interruption within the `stall` timeout counts as 0.
         """
-        stalled_since_us = min(self._ticked_us, self.flights[0].sealed_us if self.flights else now_us)
-        stalled_us = now_us - max(stalled_since_us, self._stall_counted_us)
+        stalled_since_us = min(self._last_tick_us, self.flights[0].sealed_us if self.flights else now_us)
+        stalled_us = now_us - max(stalled_since_us, self._last_extension_at_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
     def _schedule_extension(self, extension_us: int, now: ClockReading) -> None:
         """Schedule an extension of all deadlines by `extension_us`, to be recorded before the next expiry (R13)."""
         if extension_us:
             self._pending_extension_us += extension_us
-            self._stall_counted_us = now.boot_us
+            self._last_extension_at_us = now.boot_us
 
     def _emit_beacon(self, now: ClockReading) -> None:
         """Send the backups a heartbeat (`Beacon`), unless the disk is stalled (R9).
@@ -611,8 +617,8 @@ class PrimaryRole:
         """
         node = self.node
         assert node.register is not None
-        self._next_beacon_us = now.next_beat_us(node.timing.beacon_us)
-        if node.stalled(now.boot_us):
+        self._next_beacon_us = now.next_multiple_us(node.timing.beacon_us)
+        if node.is_disk_stalled(now.boot_us):
             self._timeouts_start_us = now.boot_us
             return
         head = node.chain.head
@@ -621,9 +627,9 @@ class PrimaryRole:
 
     def _is_expiry_due(self, now: ClockReading) -> bool:
         deadline = self._applications.next_deadline(now.boot_us)
-        return deadline is not None and deadline <= self._log_time_us(now) and self._may_expire(now.boot_us)
+        return deadline is not None and deadline <= self._log_time_us(now) and self._may_open_timer_batch(now.boot_us)
 
-    def _may_expire(self, now_us: int) -> bool:
+    def _may_open_timer_batch(self, now_us: int) -> bool:
         """Return whether a batch may be opened only to log timer events, such as expired holds.
 
         The primary must be serving, and neither stalled nor handing over. It must also be idle. A busy primary logs
@@ -641,11 +647,11 @@ class PrimaryRole:
         self.flush(now)
         if now.boot_us >= self._next_beacon_us:
             self._emit_beacon(now)
-        self._change_in_sync(now.boot_us)
+        self._request_in_sync_change(now.boot_us)
         self._release_reads(now.boot_us)
         # An idle primary opens no batch, which would otherwise advance log time and store the commit point.
         if not self.flights and self.open_batch is None:
-            self.node.pass_log_time(self._log_time_us(now))
+            self.node.advance_log_time(self._log_time_us(now))
             self.node.save_commit_if_idle(now.boot_us)
 
     def _detect_pause(self, now: ClockReading) -> None:
@@ -654,14 +660,14 @@ class PrimaryRole:
         It could not read messages during the pause. The backups' timeouts are therefore restarted (R3), and application
         deadlines are postponed by the length of the pause (R13).
         """
-        if now.boot_us - self._ticked_us > self.node.timing.stall_us:
+        if now.boot_us - self._last_tick_us > self.node.timing.stall_us:
             self._schedule_extension(self._stall_duration_us(now.boot_us), now)
             self._timeouts_start_us = now.boot_us
-        self._ticked_us = now.boot_us
+        self._last_tick_us = now.boot_us
 
-    def next_due_us(self, now_us: int) -> int:
+    def next_tick_us(self, now_us: int) -> int:
         """Return when `tick` must next be called, in µs since boot."""
         deadline = self._applications.next_deadline(now_us)
-        if deadline is None or not self._may_expire(now_us):
+        if deadline is None or not self._may_open_timer_batch(now_us):
             return self._next_beacon_us
-        return min(self._next_beacon_us, max(now_us, self.clock.boot_us(deadline)))
+        return min(self._next_beacon_us, max(now_us, self.clock.to_boot_us(deadline)))

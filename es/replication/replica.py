@@ -7,7 +7,7 @@ surrounding I/O code) carries out:
     refusal = replica.submit(waiter, application, command, now)     # for each client request
     effects = replica.flush(now)                                    # after the requests of one loop iteration
     effects = replica.step(message, sender, now)                    # for a message from a peer or the witness
-    effects = replica.persisted(serial, now)                        # when a write is durable
+    effects = replica.on_persisted(serial, now)                     # when a write is durable
     effects = replica.tick(now)                                     # no later than `deadline(now)`
 
 This module dispatches messages and implements leader election: adopting the witness's membership records (`Register`),
@@ -47,7 +47,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
     Unregistered,
-    members,
+    sorted_members,
 )
 from es.replication.primary import PrimaryRole
 from es.replication.role_transitions import TRANSITIONS, Role
@@ -102,14 +102,14 @@ class Replica:
         self._was_challenged = False
         self._prevote_sent_us = LONG_AGO_US
         self._claim_sent_us = LONG_AGO_US
-        self._promise_serial = 0
-        self._cause = "start"
-        self._silence_us = 0
+        self._promise_write_serial = 0
+        self._promotion_cause = "start"
+        self._primary_silence_us = 0
         self._promotion_started_us = now.boot_us
         self._is_exiting = False
         self._leave_deadline_us: int | None = None
         self._handover_deadline_us = 0
-        self._left_epoch: int | None = None
+        self._leave_announced_epoch: int | None = None
         self._beacon_skew_us: int | None = None
 
     # -- status
@@ -120,9 +120,9 @@ class Replica:
         return self.role is Role.LEADING
 
     @property
-    def promotion(self) -> PromotionAttempt:
+    def last_promotion_attempt(self) -> PromotionAttempt:
         """The latest attempt to become primary, or the process start if there has been none."""
-        return PromotionAttempt(self._cause, self._silence_us, self._promotion_started_us)
+        return PromotionAttempt(self._promotion_cause, self._primary_silence_us, self._promotion_started_us)
 
     @property
     def lag_events(self) -> int:
@@ -143,11 +143,11 @@ class Replica:
         primary_role, backup_role = self.leading, self.following
         if primary_role is not None:
             return primary_role.clock.skew_us(now)
-        is_heard = backup_role is not None and backup_role.silent_us(now.boot_us) < self.node.timing.grace_us
+        is_heard = backup_role is not None and backup_role.primary_silence_us(now.boot_us) < self.node.timing.grace_us
         return self._beacon_skew_us if is_heard else None
 
     @property
-    def has_engine(self) -> bool | None:
+    def is_engine_responding(self) -> bool | None:
         """Whether the external log service (`es.external_log`) is responding, or None if the cluster uses none."""
         return None
 
@@ -156,7 +156,7 @@ class Replica:
         register = self.node.register
         return register is not None and self.node.me in register.in_sync
 
-    def uncommitted_us(self, now: ClockReading) -> int:
+    def commit_wait_us(self, now: ClockReading) -> int:
         """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.
 
         This method may be called from any thread.
@@ -167,7 +167,7 @@ class Replica:
         except IndexError:  # testing for an empty queue first would race with the event loop's thread
             return 0
 
-    def waits_for(self, now: ClockReading) -> str | None:
+    def blocked_reason(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this node cannot make progress, or None if it can.
 
         A node is blocked if it is a backup without a live primary, or a primary that cannot commit.
@@ -177,7 +177,7 @@ class Replica:
             return self._blocked_commit_reason(now)
         if backup_role is None:  # halted, or elected and still applying its log
             return None
-        if backup_role.primary and backup_role.silent_us(now.boot_us) < node.timing.grace_us:
+        if backup_role.primary and backup_role.primary_silence_us(now.boot_us) < node.timing.grace_us:
             return None
         if self._is_witness_silent:
             return WITNESS_SILENT
@@ -198,7 +198,7 @@ class Replica:
         node = self.node
         assert node.register is not None
         backups = [member.node for member in node.register.in_sync if member != node.me]
-        is_blocked = self.speaks(now) and self.uncommitted_us(now) >= node.timing.grace_us
+        is_blocked = self.may_send_heartbeats(now) and self.commit_wait_us(now) >= node.timing.grace_us
         if not (backups and is_blocked and self._is_witness_silent):
             return None
         return COPY_MISSING.format(nodes=" and ".join(backups))
@@ -213,19 +213,19 @@ class Replica:
         return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
     @property
-    def _is_opening(self) -> bool:
+    def _is_preparing_to_lead(self) -> bool:
         """Whether this node has won the epoch but is still applying its log before it can act as primary."""
         return self.role is Role.OPENING and self.leading is None
 
-    def speaks(self, now: ClockReading) -> bool:
+    def may_send_heartbeats(self, now: ClockReading) -> bool:
         """Return whether this node may send heartbeats. It may not while halted or while its disk is stalled (R9)."""
-        return self.role is not Role.HALTED and not self.node.stalled(now.boot_us)
+        return self.role is not Role.HALTED and not self.node.is_disk_stalled(now.boot_us)
 
     def deadline(self, now: ClockReading) -> int:
         """Return the latest time at which `tick` must be called, in µs since boot."""
-        due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
+        due_us = self._next_tick_us if self.leading is None else self.leading.next_tick_us(now.boot_us)
         # Each tick applies a limited number of events, so a node with a backlog asks for the next tick at once.
-        return now.boot_us if self.node.lagging or self._is_opening else due_us
+        return now.boot_us if self.node.has_unapplied_commits or self._is_preparing_to_lead else due_us
 
     # -- inputs
 
@@ -242,7 +242,7 @@ class Replica:
         try:
             return self.leading.submit(waiter, application, command, now)
         except UnknownEvent as error:
-            self._halt_at(error)
+            self._halt_on_error(error)
             self.node.out = self._take_effects()  # halt now; the next `flush` returns the effects
             return Refusal("NOT_ACTIVE")
         except Exception as error:
@@ -255,11 +255,11 @@ class Replica:
             self.leading.flush(now)
         return self._take_effects() if self.node.out else []
 
-    def persisted(self, serial: int, now: ClockReading) -> list[Effect]:
+    def on_persisted(self, serial: int, now: ClockReading) -> list[Effect]:
         """Handle the completion of all requested disk writes (`PersistWrite`) up to number `serial`."""
-        self.node.persisted(serial)
-        if self.role is Role.PROMISING and serial >= self._promise_serial:
-            self._claim("the promise is durable", now)
+        self.node.mark_durable(serial)
+        if self.role is Role.PROMISING and serial >= self._promise_write_serial:
+            self._start_claim("the promise is durable", now)
         try:
             if self.leading is not None:
                 self.leading.on_persisted(now)
@@ -267,7 +267,7 @@ class Replica:
             elif self.following is not None:
                 self.following.on_persisted(now.boot_us)
         except UnknownEvent as error:
-            self._halt_at(error)
+            self._halt_on_error(error)
         return self._take_effects()
 
     def leave(self, now: ClockReading, *, ends: bool = False) -> list[Effect]:
@@ -277,13 +277,13 @@ class Replica:
         primary to stop waiting for it (R12). Keep driving the replica until `has_left` returns True.
         """
         node, register, backup_role = self.node, self.node.register, self.following
-        self._is_exiting, self._left_epoch = ends, None
+        self._is_exiting, self._leave_announced_epoch = ends, None
         if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
             return []  # commits do not wait for this node, or no other node could take over
         if self.leading is not None:
             self._handover_deadline_us = now.boot_us + node.timing.lease_us
             self._leave_deadline_us = self._handover_deadline_us + node.timing.grace_us
-            self.leading.leave(now)
+            self.leading.start_handover(now)
         elif backup_role is not None and backup_role.primary is not None and ends:
             self._leave_deadline_us = now.boot_us + node.timing.grace_us
             self._send_leaving(backup_role.primary)
@@ -292,7 +292,7 @@ class Replica:
     def has_left(self, now: ClockReading) -> bool:
         """Return whether `leave` has finished: a later epoch has started, it timed out, or there was nothing to do."""
         until_us = self._leave_deadline_us
-        left_epoch = self._left_epoch
+        left_epoch = self._leave_announced_epoch
         is_replaced = self.leading is None and left_epoch is not None and self.node.epoch > left_epoch
         return until_us is None or now.boot_us >= until_us or is_replaced
 
@@ -309,9 +309,9 @@ class Replica:
         try:
             self._dispatch(message, sender, now)
         except RemoteProtocolError:
-            self.node.ignore("malformed")
+            self.node.count_ignored("malformed")
         except UnknownEvent as error:
-            self._halt_at(error)
+            self._halt_on_error(error)
         return self._take_effects()
 
     def tick(self, now: ClockReading) -> list[Effect]:
@@ -322,17 +322,17 @@ class Replica:
         self._next_tick_us = now_us + self.node.timing.beacon_us
         self._send_heartbeat_if_due(now)
         try:
-            if self._is_opening:
+            if self._is_preparing_to_lead:
                 self._become_primary(now)
             elif self.leading is not None:
                 self.leading.tick(now)
                 self._start_serving_if_ready()
-                self._hand_over(now)
+                self._continue_handover(now)
             elif self.following is not None:
                 self.following.tick(now_us)
                 self._try_promotion(now)
         except UnknownEvent as error:
-            self._halt_at(error)
+            self._halt_on_error(error)
         return self._take_effects()
 
     # -- messages
@@ -353,7 +353,7 @@ class Replica:
             case Registered():
                 self._on_registered(message, now)
             case Outdated():
-                self.node.ignore("outdated")
+                self.node.count_ignored("outdated")
                 self._on_epoch_hint(message.epoch, now)
             case Leaving():
                 self._on_leaving(message, sender, now)
@@ -362,11 +362,11 @@ class Replica:
             case Challenge():
                 self._on_challenge(message)
             case _:
-                self.node.ignore("not for a data node")
+                self.node.count_ignored("not for a data node")
 
     def _is_own_cluster(self, cluster_id: str) -> bool:
         if cluster_id != self.node.cluster_id:
-            self.node.ignore("another cluster")
+            self.node.count_ignored("another cluster")
             return False
         return True
 
@@ -377,13 +377,13 @@ class Replica:
         old primary too, even its replies to earlier requests (R2).
         """
         if epoch < self.node.promised:
-            self.node.ignore("stale epoch")
+            self.node.count_ignored("stale epoch")
         elif epoch > self.node.epoch:
-            self.node.ignore("epoch not known yet")
+            self.node.count_ignored("epoch not known yet")
         elif self.following is None or self.following.primary is None:
-            self.node.ignore("not following")
+            self.node.count_ignored("not following")
         elif sender != self.following.primary:
-            self.node.ignore("not from the primary")
+            self.node.count_ignored("not from the primary")
         else:
             return self.following
         return None
@@ -394,9 +394,9 @@ class Replica:
         Acknowledgements from backups pass this check, so those from another epoch never count toward a commit (R1).
         """
         if self.leading is None:
-            self.node.ignore("not leading")
+            self.node.count_ignored("not leading")
         elif epoch != self.node.epoch:
-            self.node.ignore("stale epoch" if epoch < self.node.epoch else "epoch not known yet")
+            self.node.count_ignored("stale epoch" if epoch < self.node.epoch else "epoch not known yet")
         else:
             return self.leading
         return None
@@ -410,7 +410,7 @@ class Replica:
             case Fetch():
                 primary_role.on_fetch(message)
         self._start_serving_if_ready()
-        self._hand_over(now)
+        self._continue_handover(now)
 
     def _on_primary_message(self, backup_role: BackupRole, message: Message, now: ClockReading) -> None:
         match message:
@@ -426,20 +426,20 @@ class Replica:
     def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
         node, register = self.node, beacon.register
         if sender != register.primary.node:
-            node.ignore("not from the primary")
+            node.count_ignored("not from the primary")
             return
         if register.epoch < node.promised:
-            node.ignore("stale epoch")
+            node.count_ignored("stale epoch")
             if register.epoch < node.epoch:  # an epoch that was only promised may never begin, so it is not reported
-                node.tell(sender, Outdated(node.cluster_id, node.epoch))
+                node.send_to_peer(sender, Outdated(node.cluster_id, node.epoch))
             return
         if register.epoch > node.epoch and not self._trusts_unconfirmed_epoch(sender, now):
-            node.ignore("epoch not confirmed yet")
+            node.count_ignored("epoch not confirmed yet")
             self._on_epoch_hint(register.epoch, now)
             return
         self._on_register(register, now)
         if register != node.register:  # the same epoch with other contents: only the witness can say which is right
-            node.ignore("another register")
+            node.count_ignored("another register")
             return
         backup_role = self._backup_role_for(register.epoch, sender)
         if backup_role is not None:
@@ -459,7 +459,7 @@ class Replica:
         node, backup_role = self.node, self.following
         if backup_role is None or (node.register is not None and backup_role.primary is None):
             return False
-        is_primary_silent = backup_role.silent_us(now.boot_us) >= node.timing.grace_us
+        is_primary_silent = backup_role.primary_silence_us(now.boot_us) >= node.timing.grace_us
         return (sender == backup_role.primary or is_primary_silent) and self._is_witness_silent
 
     def _on_rolled_back(self, notice: RolledBack) -> None:
@@ -471,11 +471,11 @@ class Replica:
         if notice.member == self.node.me and notice.seq > self.node.chain.durable.seq:
             self._halt("ROLLED_BACK", f"the disk has lost events that it had acknowledged, up to seq {notice.seq}")
         else:
-            self.node.ignore("rolled back no longer")
+            self.node.count_ignored("rolled back no longer")
 
     # -- handover and shutdown
 
-    def _hand_over(self, now: ClockReading) -> None:
+    def _continue_handover(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
         Cancel the handover if it has not completed within the read lease's duration, or if no other member is in sync.
@@ -485,11 +485,11 @@ class Replica:
             return
         assert node.register is not None
         if now.boot_us >= self._handover_deadline_us or node.register.in_sync == (node.me,):
-            primary_role.stay()
-            self._leave_deadline_us = self._left_epoch = None
-        elif primary_role.heir is not None and self._left_epoch != node.epoch:
-            self._left_epoch = node.epoch
-            node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
+            primary_role.cancel_handover()
+            self._leave_deadline_us = self._leave_announced_epoch = None
+        elif primary_role.heir is not None and self._leave_announced_epoch != node.epoch:
+            self._leave_announced_epoch = node.epoch
+            node.send_to_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
     def _step_down(self, successor: str, now: ClockReading) -> None:
         """Stop acting as primary, then notify the successor.
@@ -500,7 +500,7 @@ class Replica:
         node = self.node
         self._change_role("handed over the primary role")
         self.leading = None
-        node.drop_speculation()
+        node.discard_uncommitted_state()
         self.following = self._backup_factory(node, now.boot_us)
         self._send_leaving(successor)
 
@@ -513,23 +513,23 @@ class Replica:
         exits, and no other server could then take over.
         """
         node, backup_role = self.node, self.following
-        if self._left_epoch != node.epoch or (backup_role is not None and backup_role.primary is not None):
+        if self._leave_announced_epoch != node.epoch or (backup_role is not None and backup_role.primary is not None):
             return False
         if backup_role is None or self._is_exiting:
             return True
-        return backup_role.silent_us(now.boot_us) < node.timing.grace_us
+        return backup_role.primary_silence_us(now.boot_us) < node.timing.grace_us
 
     def _send_leaving(self, recipient: str) -> None:
         node = self.node
-        self._left_epoch = node.epoch
-        node.tell(recipient, Leaving(node.cluster_id, node.epoch, node.me))
+        self._leave_announced_epoch = node.epoch
+        node.send_to_peer(recipient, Leaving(node.cluster_id, node.epoch, node.me))
         node.has_left = self._is_exiting
 
     def _on_leaving(self, leaving_message: Leaving, sender: str, now: ClockReading) -> None:
         """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
         node = self.node
         if leaving_message.member.node != sender:
-            node.ignore("malformed")
+            node.count_ignored("malformed")
         elif self.leading is not None:
             if self._primary_role_for(leaving_message.epoch):
                 self.leading.on_leaving(leaving_message.member, now.boot_us)
@@ -556,8 +556,8 @@ class Replica:
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
-        if self.speaks(now):
-            self.node.tell_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
+        if self.may_send_heartbeats(now):
+            self.node.send_to_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _on_epoch_hint(self, epoch: int, now: ClockReading) -> None:
         """Query the witness at once when a peer reports a newer epoch, at most once per heartbeat interval (R15)."""
@@ -572,12 +572,12 @@ class Replica:
         """
         node = self.node
         if node.register is not None:
-            node.ignore("stale epoch")
+            node.count_ignored("stale epoch")
             return
         self._unanswered_heartbeats = 0
         self._was_challenged = True
         head = node.chain.head
-        node.tell_witness(Unregistered(node.cluster_id, node.me, challenge.nonce, head.seq, head.epoch))
+        node.send_to_witness(Unregistered(node.cluster_id, node.me, challenge.nonce, head.seq, head.epoch))
 
     def _on_registered(self, registered: Registered, now: ClockReading) -> None:
         node = self.node
@@ -591,7 +591,7 @@ class Replica:
         node.witness_said_us = registered.said_us
         self._on_register(register, now)
         # A handover waits for a reply from the witness, without which the successor could not take over (R11).
-        if self.leading is not None and self.leading.heir is not None and self._left_epoch == node.epoch:
+        if self.leading is not None and self.leading.heir is not None and self._leave_announced_epoch == node.epoch:
             self._step_down(self.leading.heir, now)
         if is_first:  # a restarted primary has waited only for this reply, and need not wait for the next tick
             self._try_promotion(now)
@@ -614,7 +614,7 @@ class Replica:
             if self.role is not Role.FOLLOWING:
                 self._change_role("another epoch began")
             self.leading = None
-            node.drop_speculation()
+            node.discard_uncommitted_state()
             node.adopt(register, now.boot_us)
             self.following = self._backup_factory(node, now.boot_us)
 
@@ -624,7 +624,7 @@ class Replica:
         register = node.register
         if backup_role is None or register is None or node.me not in register.in_sync:
             return
-        if not self.speaks(now):  # a node with a stalled disk could not commit anything (R9)
+        if not self.may_send_heartbeats(now):  # a node with a stalled disk could not commit anything (R9)
             return
         # A claim must quote a timestamp of the witness (R16). After a handover, the successor goes first (R11).
         if node.witness_said_us is None or self._awaits_successor(now):
@@ -632,35 +632,35 @@ class Replica:
         if self.role is Role.CLAIMING:
             self._send_claim(now_us)
         elif self.role is Role.FOLLOWING and register.primary == node.me:
-            self._cause, self._silence_us, self._promotion_started_us = "start", 0, now_us
-            self._claim("restarted as the registered primary", now)
-        elif self.role is Role.FOLLOWING and backup_role.silent_us(now_us) >= node.timing.grace_us:
+            self._promotion_cause, self._primary_silence_us, self._promotion_started_us = "start", 0, now_us
+            self._start_claim("restarted as the registered primary", now)
+        elif self.role is Role.FOLLOWING and backup_role.primary_silence_us(now_us) >= node.timing.grace_us:
             self._send_prevote(now_us)
 
     def _send_prevote(self, now_us: int) -> None:
         if now_us - self._prevote_sent_us >= self.node.timing.beacon_us:
             self._prevote_sent_us = now_us
-            self.node.tell_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
+            self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _on_granted(self, grant: Granted, now: ClockReading) -> None:
         node, backup_role = self.node, self.following
         is_for_this_claim = grant.member == node.me and grant.epoch == node.epoch and node.witness_said_us is not None
         if self.role is not Role.FOLLOWING or backup_role is None or not is_for_this_claim:
-            node.ignore("grant not asked for")
+            node.count_ignored("grant not asked for")
             return
-        silent_us = backup_role.silent_us(now.boot_us)
+        silent_us = backup_role.primary_silence_us(now.boot_us)
         if silent_us < node.timing.grace_us:  # acknowledging that heartbeat renewed the primary's read lease (R7)
-            node.ignore("grant after the primary spoke")
+            node.count_ignored("grant after the primary spoke")
             return
-        self._cause = "switchover" if backup_role.is_left else "failover"
-        self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
+        self._promotion_cause = "switchover" if backup_role.is_left else "failover"
+        self._primary_silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
         if node.promised > node.epoch:  # promised before a restart, so the promise is already durable (R6)
-            self._claim("prevote granted for an epoch already promised", now)
+            self._start_claim("prevote granted for an epoch already promised", now)
             return
-        self._promise_serial = node.promise(node.epoch + 1, now.boot_us)
+        self._promise_write_serial = node.promise_epoch(node.epoch + 1, now.boot_us)
         self._change_role("the witness granted the prevote")
 
-    def _claim(self, reason: str, now: ClockReading) -> None:
+    def _start_claim(self, reason: str, now: ClockReading) -> None:
         self._change_role(reason)
         self._claim_sent_us = LONG_AGO_US
         self._send_claim(now.boot_us)
@@ -674,13 +674,15 @@ class Replica:
         node = self.node
         if now_us - self._claim_sent_us >= 2 * node.timing.beacon_us:
             self._claim_sent_us = now_us
-            node.swap(node.me, members(node.me))
+            node.request_register_swap(node.me, sorted_members(node.me))
 
     def _become_primary(self, now: ClockReading) -> None:
         """Start acting as primary once the whole local log, including uncommitted batches, has been applied (R5)."""
         node = self.node
-        if self.leading is None and node.fold_up_to(node.chain.head.seq):
-            self.leading = self._primary_factory(node, now, self._cause, self._silence_us, self._promotion_started_us)
+        if self.leading is None and node.apply_up_to(node.chain.head.seq):
+            self.leading = self._primary_factory(
+                node, now, self._promotion_cause, self._primary_silence_us, self._promotion_started_us
+            )
 
     def _start_serving_if_ready(self) -> None:
         if self.role is Role.OPENING and self.leading is not None and self.leading.opened:
@@ -693,7 +695,7 @@ class Replica:
     def _halt(self, code: str, message: str) -> None:
         self.node.out.append(Halt(code, message))
 
-    def _halt_at(self, error: UnknownEvent) -> None:
+    def _halt_on_error(self, error: UnknownEvent) -> None:
         self._halt(error.code, str(error))
 
     def _take_effects(self) -> list[Effect]:

@@ -98,11 +98,11 @@ class Witness:
         if message.cluster_id != register.cluster_id:
             return self._ignore("another cluster")
         if message.epoch > register.epoch:
-            return [_rollback_halt(register, message)]
+            return [_halt_for_rollback(register, message)]
         self._record_contact(message.member, now_us)
         effects: list[WitnessEffect] = []
         if isinstance(message, Prevote):
-            effects += self._prevote(message, register, now_us)
+            effects += self._on_prevote(message, register, now_us)
         elif isinstance(message, CompareAndSwap):
             effects += self._compare_and_swap(message, register, now_us)
         elif isinstance(message, Leaving) and message.epoch == register.epoch and message.member in self.heard_us:
@@ -124,7 +124,7 @@ class Witness:
             # The cluster has a history, so the register was lost and must be rebuilt instead (R10).
             bootstrap.registered |= {node}
             return self._ignore("empty witness")
-        if not bootstrap.is_fresh(message):
+        if not bootstrap.matches_challenge(message):
             return self._ignore("answer to another challenge")
         bootstrap.answers[node] = message
         self.register = bootstrap.first_register()
@@ -141,7 +141,7 @@ class Witness:
         if member in current_members:
             self.heard_us[member] = now_us
 
-    def _prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
+    def _on_prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
         """Permit a takeover if the sender is an in-sync backup and the primary has been silent for `grace_us` (R5)."""
         refusal: WitnessWhy | None = (
             "prevote for another epoch" if prevote.epoch != register.epoch
@@ -198,7 +198,7 @@ class Witness:
         return []
 
 
-def _rollback_halt(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
+def _halt_for_rollback(register: Register, message: Heartbeat | Prevote | CompareAndSwap | Leaving) -> Halt:
     """Return the effect that halts a witness whose stored epoch is older than one that a server knows (R17).
 
     The witness stores each epoch before any node can learn of it, so its storage must have been rolled back. Continuing
@@ -219,27 +219,27 @@ class KnownRegisters(NamedTuple):
     proposed: Register | None
 
 
-def known_by(log: EventLog) -> tuple[Member, KnownRegisters]:
+def read_known_registers(log: EventLog) -> tuple[Member, KnownRegisters]:
     """Return the member that owns `log`, and the membership records (`Register`) stored in it."""
     records = (log.record(name) for name in (REGISTER, PROPOSED))
     registers = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
     return Member(log.identity.node, log.identity.incarnation), registers
 
 
-def newest_known(known: Iterable[KnownRegisters]) -> Register | None:
+def newest_known_register(known: Iterable[KnownRegisters]) -> Register | None:
     """Return the adopted membership record with the highest epoch among `known`, or None."""
     registers = (disk.register for disk in known if disk.register is not None)
     return max(registers, key=lambda register: register.epoch, default=None)
 
 
-def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
+def members_to_consult(known: Collection[KnownRegisters]) -> set[Member]:
     """Return the servers whose disks must be consulted before a lost witness is rebuilt (R10).
 
     Only an in-sync server can change the membership record, so only such a server can know a newer one than `known`
     contains. The result is the in-sync servers of the newest known record, plus those of any later proposal, which the
     witness may have accepted.
     """
-    newest_register = newest_known(known)
+    newest_register = newest_known_register(known)
     if newest_register is None:
         return set()
     proposed = (
@@ -248,12 +248,12 @@ def may_have_changed(known: Collection[KnownRegisters]) -> set[Member]:
     return {member for register in (newest_register, *proposed) for member in register.in_sync}
 
 
-def seeded(known: Collection[Register]) -> Register:
+def rebuild_register(known: Collection[Register]) -> Register:
     """Rebuild the membership record (register) for a witness that has lost its own (R10).
 
     `known` holds the servers' copies of the record, and the witness's old copy if available. The caller must include
-    the copy of every server that `may_have_changed` returns, or the newest record could be missed. The result starts a
-    new epoch, so that delayed messages from the lost witness are ignored.
+    the copy of every server that `members_to_consult` returns, or the newest record could be missed. The result starts
+    a new epoch, so that delayed messages from the lost witness are ignored.
 
     Raise ValueError if two records of the newest epoch differ, which means that the history has forked.
     """

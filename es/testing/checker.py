@@ -20,12 +20,12 @@ from typing import NamedTuple
 from es.codec import Batch
 from es.log.base import EventLog
 from es.replication.data_node import PROPOSED, REGISTER
-from es.replication.events import APPLICATION, OutageExtended, read
+from es.replication.events import APPLICATION, OutageExtended, decode_event
 from es.replication.fold import Fold
 from es.replication.log_invariants import check_history
 from es.replication.messages import Member, Register
 from es.replication.replica import Replica
-from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known
+from es.replication.witness import KnownRegisters, members_to_consult, newest_known_register, read_known_registers
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 
 
@@ -48,7 +48,7 @@ class InvariantChecker:
         """
         self.committed: dict[int, Batch] = {}
         self.committed_seq = 0
-        self._committed_from: dict[int, bytes] = {}
+        self._hash_by_first_seq: dict[int, bytes] = {}
         self.born: dict[tuple[int, int], bytes] = {}
         self.born_us: dict[bytes, int] = {}
         self.acknowledged_seq = 0
@@ -101,7 +101,7 @@ class InvariantChecker:
             last_seq = batch.last_seq
             self.committed.setdefault(last_seq, batch)
             self.committed_seq = max(self.committed_seq, last_seq)
-            if self._committed_from.setdefault(batch.first_seq, batch.hash) != batch.hash:
+            if self._hash_by_first_seq.setdefault(batch.first_seq, batch.hash) != batch.hash:
                 raise InvariantViolation("I4", f"{node} committed a different batch at seq {batch.first_seq}")
 
     def on_answer(self, seq: int | None, hash_: bytes | None) -> None:
@@ -174,7 +174,7 @@ class InvariantChecker:
         extended_us = before_us = 0
         for number, batch in enumerate(log.batches()):
             read_us = self.born_us[batch.hash]
-            events = (read(entry) for entry in batch.entries if entry.application == APPLICATION)
+            events = (decode_event(entry) for entry in batch.entries if entry.application == APPLICATION)
             extended_us += sum(event.by_us for event in events if isinstance(event, OutageExtended))
             passed_us = batch.ts_us - extended_us - number
             if (ahead_us := passed_us - read_us - slowest_us) > 0:
@@ -208,7 +208,7 @@ class RequestSpan(NamedTuple):
     seq: int
 
 
-def stale(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
+def find_stale_requests(spans: Iterable[RequestSpan]) -> list[RequestSpan]:
     """Return the requests whose `seq` is not above that of every request that ended before they began (I6).
 
     The result is sorted by start time.
@@ -232,18 +232,19 @@ class RegisterRebuildChecker:
     """
 
     def __init__(self) -> None:
-        self._stored: list[tuple[str, bytes | None, bytes | None]] = []
-        self._leaders: list[tuple[Member, Register]] = []
+        self._stored_registers: list[tuple[str, bytes | None, bytes | None]] = []
+        self._possible_primaries: list[tuple[Member, Register]] = []
 
     def on_commit(self, disks: Sequence[SimulatedDisk], batch: Batch) -> None:
         """Check that every server that could become primary after a witness rebuild has the batch just committed."""
-        intact_logs = {_owner(disk.log): disk.log for disk in disks if not disk.forgot}
+        intact_logs = {_member_of_log(disk.log): disk.log for disk in disks if not disk.has_lost_writes}
         stored_records = [
             (log.identity.incarnation, log.record(REGISTER), log.record(PROPOSED)) for log in intact_logs.values()
         ]
-        if stored_records != self._stored:
-            self._stored, self._leaders = stored_records, _possible_leaders(dict(map(known_by, intact_logs.values())))
-        for member, register in self._leaders:
+        if stored_records != self._stored_registers:
+            self._stored_registers = stored_records
+            self._possible_primaries = _find_possible_primaries(dict(map(read_known_registers, intact_logs.values())))
+        for member, register in self._possible_primaries:
             if not intact_logs[member].holds(batch):
                 context = f"rebuilding the register from epoch {register.epoch}"
                 raise InvariantViolation(
@@ -251,17 +252,17 @@ class RegisterRebuildChecker:
                 )
 
 
-def _possible_leaders(registers_by_member: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
+def _find_possible_primaries(registers_by_member: dict[Member, KnownRegisters]) -> list[tuple[Member, Register]]:
     """Return (member, source record) for each server that could lead after a witness rebuild from any set of disks."""
     leaders: list[tuple[Member, Register]] = []
     for size in range(1, len(registers_by_member) + 1):
         for subset in combinations(registers_by_member, size):
             disks = [registers_by_member[member] for member in subset]
-            newest_register = newest_known(disks)
-            if newest_register is not None and may_have_changed(disks) <= set(subset):
+            newest_register = newest_known_register(disks)
+            if newest_register is not None and members_to_consult(disks) <= set(subset):
                 leaders += ((member, newest_register) for member in newest_register.in_sync)
     return leaders
 
 
-def _owner(log: CorruptibleLog) -> Member:
+def _member_of_log(log: CorruptibleLog) -> Member:
     return Member(log.identity.node, log.identity.incarnation)

@@ -35,8 +35,8 @@ from es.replication.messages import (
     Member,
     Message,
     Register,
-    members,
     pack,
+    sorted_members,
     unpack,
 )
 from es.replication.replica import Replica
@@ -46,7 +46,7 @@ from es.replication.witness import SaveRegister, Witness, WitnessEffect
 from es.testing.checker import InvariantChecker, InvariantViolation, RegisterRebuildChecker
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.fault_profile import FaultProfile
-from es.testing.world import SimulatedWorld, between
+from es.testing.world import SimulatedWorld, random_between
 
 CLUSTER_ID = "simulated"
 DISK_US = (200, 4_000)
@@ -61,7 +61,7 @@ class Workload(Protocol):
     """A workload of simulated clients.
 
     The cluster calls `start` once and `receive` for every reply. The workload sends commands with `cluster.request` and
-    sets timers with `cluster.after`. `commands` counts distinct commands, excluding retries.
+    sets timers with `cluster.call_later`. `commands` counts distinct commands, excluding retries.
     """
 
     commands: int
@@ -149,19 +149,19 @@ class SimulatedCluster(SimulatedWorld):
         self.on_answers: Callable[[SimulatedNode, SendAnswers], None] = self._send_answers
         self.on_committed: Callable[[SimulatedNode, Committed], None] = lambda _node, _committed: None
         self.nodes = {name: SimulatedNode(name) for name in servers}
-        self._duties: dict[type[Effect], Callable[[SimulatedNode, Any], None]] = {
+        self._effect_handlers: dict[type[Effect], Callable[[SimulatedNode, Any], None]] = {
             PersistWrite: self._persist,
-            PublishFrame: self._publish,
-            EmitBeacon: self._emit,
-            SendMessage: self._tell,
-            SendAnswers: self._answer,
-            Committed: self._committed,
-            RoleChanged: self._role_changed,
-            Halt: self._halted,
-            ApplicationFailed: self._application_failed,
+            PublishFrame: self._publish_frame,
+            EmitBeacon: self._emit_beacon,
+            SendMessage: self._send_message,
+            SendAnswers: self._check_and_send_answers,
+            Committed: self._handle_commit,
+            RoleChanged: self._handle_role_change,
+            Halt: self._handle_halt,
+            ApplicationFailed: self._handle_application_failure,
         }
         self._restore_at_seq = {name: RESTORE_EVENTS // (rank + 1) for rank, name in enumerate(servers)}
-        in_sync = members(*(node.member for node in self.nodes.values()))
+        in_sync = sorted_members(*(node.member for node in self.nodes.values()))
         self.register = Register(CLUSTER_ID, 1, self.nodes[servers[0]].member, in_sync, 1)
         self._pending_register_write: PendingRegisterWrite | None = None
         self._witness_random = random.Random(f"witness {seed}")
@@ -174,27 +174,27 @@ class SimulatedCluster(SimulatedWorld):
 
     def request(self, node: str, waiter: Any, application: str, command: Any) -> None:
         """Send a client command to a node over the simulated network."""
-        self.send("client", node, self.run_at, self._submit, waiter, application, command)
+        self.send("client", node, self.run_on_node, self._submit, waiter, application, command)
 
     def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
         assert node.replica is not None
         refusal = node.replica.submit(waiter, application, command, self.clock(node.name))
         if refusal is not None:
-            self.send(node.name, "client", self._receive, waiter, refusal, node.name, None)
+            self.send(node.name, "client", self._deliver_answer, waiter, refusal, node.name, None)
 
-    def run_at(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
+    def run_on_node(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
         """Run `call(node, *arguments)` in a node's process, then schedule a flush of the commands it submitted.
 
         The call is delayed if the process is paused and dropped if it is down.
         """
         node = self.nodes[name]
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self.run_at, name, call, *arguments)
+            self._postpone(node, self.run_on_node, name, call, *arguments)
             return
         call(node, *arguments)
         if not node.flush_planned:
             node.flush_planned = True
-            self.after(self.between(0, 1_000), self._flush, node, node.lives)
+            self.call_later(self.random_between(0, 1_000), self._flush, node, node.lives)
 
     def _flush(self, node: SimulatedNode, run_number: int) -> None:
         if node.lives != run_number:
@@ -203,9 +203,9 @@ class SimulatedCluster(SimulatedWorld):
             self._postpone(node, self._flush, node, run_number)
             return
         node.flush_planned = False
-        self._carry_out(node, node.replica.flush(self.clock(node.name)))
+        self._run_effects(node, node.replica.flush(self.clock(node.name)))
 
-    def _receive(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
+    def _deliver_answer(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         self.load.receive(waiter, answer, node, seq)
 
     def _deliver(self, name: str, message: Message, sender: str) -> None:
@@ -215,9 +215,9 @@ class SimulatedCluster(SimulatedWorld):
             return
         if isinstance(message, Ack | BeaconAck | Fetch) and message.epoch == node.replica.node.epoch:
             node.heard.add(message.member)
-        self._carry_out(node, node.replica.step(self._over_the_wire(message), sender, self.clock(node.name)))
+        self._run_effects(node, node.replica.step(self._encode_and_decode(message), sender, self.clock(node.name)))
 
-    def _over_the_wire(self, message: Message) -> Message:
+    def _encode_and_decode(self, message: Message) -> Message:
         """Return a message as its receiver gets it.
 
         For one seed in `PACKED_EVERY`, every message is encoded and decoded, to test the codec. Other simulations skip
@@ -233,51 +233,55 @@ class SimulatedCluster(SimulatedWorld):
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call` for when a paused process resumes. Drop it if the process is down."""
         if node.replica is not None:
-            self.after(node.paused_until_us - self.now_us + self.between(0, 200), call, *arguments)
+            self.call_later(node.paused_until_us - self.now_us + self.random_between(0, 200), call, *arguments)
 
-    def _ask_witness(self, _: str, message: Message) -> None:
+    def _deliver_to_witness(self, _: str, message: Message) -> None:
         """Deliver a message to the witness, delaying it while the witness is writing to its disk."""
         if self.witness is None:
             return
         if self._pending_register_write is not None:
-            self.after(self._pending_register_write.until_us - self.now_us, self._ask_witness, _, message)
+            self.call_later(self._pending_register_write.until_us - self.now_us, self._deliver_to_witness, _, message)
         else:
-            self._apply_witness_effects(self.witness.step(self._over_the_wire(message), self.clock(WITNESS).boot_us))
+            self._apply_witness_effects(
+                self.witness.step(self._encode_and_decode(message), self.clock(WITNESS).boot_us)
+            )
 
     def _apply_witness_effects(self, effects: Sequence[WitnessEffect]) -> None:
         for next_index, effect in enumerate(effects, start=1):
             if isinstance(effect, SaveRegister):
-                self._save(effect.register, effects[next_index:])
+                self._start_register_write(effect.register, effects[next_index:])
                 return
             if isinstance(effect, Halt):
                 raise InvariantViolation("halt", f"the witness halted: {effect.code}: {effect.sentence}")
             self.send(WITNESS, effect.node, self._deliver, effect.message, WITNESS)
 
-    def _save(self, register: Register, remaining_effects: Sequence[WitnessEffect]) -> PendingRegisterWrite:
-        delay_us = self._disk_us(self._witness_random)
+    def _start_register_write(
+        self, register: Register, remaining_effects: Sequence[WitnessEffect]
+    ) -> PendingRegisterWrite:
+        delay_us = self._random_write_us(self._witness_random)
         self._pending_register_write = pending_write = PendingRegisterWrite(register, self.now_us + delay_us)
-        self.after(delay_us, self._on_register_saved, pending_write, remaining_effects)
+        self.call_later(delay_us, self._on_register_saved, pending_write, remaining_effects)
         return pending_write
 
     def _on_register_saved(self, pending_write: PendingRegisterWrite, effects: Sequence[WitnessEffect]) -> None:
         """Complete the witness's write and carry out the effects that were waiting for it."""
         if self._pending_register_write is pending_write:
             self._pending_register_write = None
-            self._store(pending_write.register)
+            self._store_register(pending_write.register)
             self._apply_witness_effects(effects)
 
-    def _store(self, register: Register) -> None:
+    def _store_register(self, register: Register) -> None:
         self.register = register
         self.counts["register changes"] += 1
         names = ", ".join(member.node for member in register.in_sync)
-        self.note(f"w register {register.epoch}: primary {register.primary.node}, in sync {names}")
+        self.add_trace_line(f"w register {register.epoch}: primary {register.primary.node}, in sync {names}")
 
     # -- processes and disks
 
     def _boot(self, node: SimulatedNode) -> None:
         """Start a node's process, unless its disk fails the startup check."""
-        if refusal := node.disk.refusal():
-            self.note(f"{node.name} refuses its disk: {refusal}")
+        if refusal := node.disk.startup_error():
+            self.add_trace_line(f"{node.name} refuses its disk: {refusal}")
             return
         node.lives += 1
         node.flush_planned = False
@@ -285,23 +289,23 @@ class SimulatedCluster(SimulatedWorld):
         node.disk.free_us = self.now_us
         node.replica = Replica(node.log, self.machines(), self.timing, self.clock(node.name))
         node.heard = set()
-        self._wake(node, node.lives)
+        self._tick_and_reschedule(node, node.lives)
 
-    def _wake(self, node: SimulatedNode, run_number: int) -> None:
+    def _tick_and_reschedule(self, node: SimulatedNode, run_number: int) -> None:
         if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._wake, node, run_number)
+            self._postpone(node, self._tick_and_reschedule, node, run_number)
             return
         now = self.clock(node.name)
         if now.boot_us >= node.replica.deadline(now):
-            self._carry_out(node, node.replica.tick(now))
+            self._run_effects(node, node.replica.tick(now))
         replica = node.replica
         if replica is not None:
             now = self.clock(node.name)
-            self.after(max(replica.deadline(now) - now.boot_us, 100), self._wake, node, run_number)
+            self.call_later(max(replica.deadline(now) - now.boot_us, 100), self._tick_and_reschedule, node, run_number)
 
-    def _carry_out(self, node: SimulatedNode, effects: Sequence[Effect]) -> None:
+    def _run_effects(self, node: SimulatedNode, effects: Sequence[Effect]) -> None:
         """Execute a replica's effects (`es.replication.effects`) on the simulated hardware."""
         replica = node.replica
         assert replica is not None
@@ -309,20 +313,20 @@ class SimulatedCluster(SimulatedWorld):
             node.promised = replica.node.promised
             self.checker.on_promise(node.name, node.promised)
         for effect in effects:
-            self._duties[type(effect)](node, effect)
+            self._effect_handlers[type(effect)](node, effect)
 
     def _persist(self, node: SimulatedNode, effect: PersistWrite) -> None:
         disk = node.disk
         disk.under_way.append((effect.serial, effect.write))
-        disk.free_us = max(disk.free_us, self.now_us) + self._disk_us(self.random)
-        self.after(disk.free_us - self.now_us, self._on_write_done, node, node.lives)
+        disk.free_us = max(disk.free_us, self.now_us) + self._random_write_us(self.random)
+        self.call_later(disk.free_us - self.now_us, self._on_write_done, node, node.lives)
 
-    def _disk_us(self, rng: random.Random) -> int:
+    def _random_write_us(self, rng: random.Random) -> int:
         """Return a random duration for one disk write, including an occasional stall."""
-        delay_us = between(rng, *DISK_US)
+        delay_us = random_between(rng, *DISK_US)
         if rng.random() < self.faults.fsync_stall:
             self.counts["fsync stall"] += 1
-            delay_us += between(rng, 1, self.faults.fsync_stall_ms_max) * 1000
+            delay_us += random_between(rng, 1, self.faults.fsync_stall_ms_max) * 1000
         return delay_us
 
     def _on_write_done(self, node: SimulatedNode, run_number: int) -> None:
@@ -330,32 +334,32 @@ class SimulatedCluster(SimulatedWorld):
         disk = node.disk
         if node.lives != run_number or not disk.under_way:
             return
-        if disk.fails(self.now_us):
+        if disk.should_fail_write(self.now_us):
             self._fail_write(node)
             return
         serial, write = disk.under_way.popleft()
         disk.write(write, self.now_us)
         if write.records:
             self.checker.on_durable_promise(node.name, node.durable_promise)
-        self._persisted(node, run_number, serial)
+        self._notify_persisted(node, run_number, serial)
 
     def _fail_write(self, node: SimulatedNode) -> None:
         """End the process after a failed write, which may or may not have reached the disk."""
-        surviving_writes = 0 if self.now_us < node.disk.failing_until_us else self.between(0, 1)
-        self._end(node, node.disk.reached_when_failed(surviving_writes))
-        self.note(f"{node.name}'s disk fails a write: its process ends")
+        surviving_writes = 0 if self.now_us < node.disk.failing_until_us else self.random_between(0, 1)
+        self._end_process(node, node.disk.count_surviving_writes(surviving_writes))
+        self.add_trace_line(f"{node.name}'s disk fails a write: its process ends")
 
-    def _persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
+    def _notify_persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
         if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._persisted, node, run_number, serial)
+            self._postpone(node, self._notify_persisted, node, run_number, serial)
             return
-        self._carry_out(node, node.replica.persisted(serial, self.clock(node.name)))
+        self._run_effects(node, node.replica.on_persisted(serial, self.clock(node.name)))
 
     # -- other effects
 
-    def _publish(self, node: SimulatedNode, effect: PublishFrame) -> None:
+    def _publish_frame(self, node: SimulatedNode, effect: PublishFrame) -> None:
         assert node.replica is not None
         frame = effect.frame
         batch = next(
@@ -363,10 +367,10 @@ class SimulatedCluster(SimulatedWorld):
             for recent_batch in reversed(node.replica.node.chain.recent)
             if recent_batch.data is frame.batch
         )
-        self.checker.on_batch(batch, self.read_us(node.name))
+        self.checker.on_batch(batch, self.clock_read_at_us(node.name))
         self._send_to_servers(node, frame)
 
-    def _emit(self, node: SimulatedNode, effect: EmitBeacon) -> None:
+    def _emit_beacon(self, node: SimulatedNode, effect: EmitBeacon) -> None:
         self._send_to_servers(node, effect.beacon)
 
     def _send_to_servers(self, node: SimulatedNode, message: Message) -> None:
@@ -374,15 +378,15 @@ class SimulatedCluster(SimulatedWorld):
             if name != node.name:
                 self.send(node.name, name, self._deliver, message, node.name)
 
-    def _tell(self, node: SimulatedNode, effect: SendMessage) -> None:
+    def _send_message(self, node: SimulatedNode, effect: SendMessage) -> None:
         if type(effect.message) is Batches:
             self.checker.on_repair(effect.node, effect.message.after_seq)
         if effect.node == WITNESS:
-            self.send(node.name, WITNESS, self._ask_witness, effect.message)
+            self.send(node.name, WITNESS, self._deliver_to_witness, effect.message)
         else:
             self.send(node.name, effect.node, self._deliver, effect.message, node.name)
 
-    def _committed(self, node: SimulatedNode, committed: Committed) -> None:
+    def _handle_commit(self, node: SimulatedNode, committed: Committed) -> None:
         self.checker.on_committed(node.name, committed.batches)
         self.on_committed(node, committed)
         self._restore_if_due(node)
@@ -408,33 +412,33 @@ class SimulatedCluster(SimulatedWorld):
         if node.name != next(iter(self.nodes)):
             node.replica.node.fold = restored_state
 
-    def _application_failed(self, node: SimulatedNode, failure: ApplicationFailed) -> None:
+    def _handle_application_failure(self, node: SimulatedNode, failure: ApplicationFailed) -> None:
         """Fail the run. A real server would refuse the request and continue, which would hide the bug from tests."""
         raise InvariantViolation(
             "application", f"{failure.step} of {failure.application} failed on {node.name}: {failure.message}"
         )
 
-    def _role_changed(self, node: SimulatedNode, change: RoleChanged) -> None:
+    def _handle_role_change(self, node: SimulatedNode, change: RoleChanged) -> None:
         old_role, new_role, epoch = change.before, change.after, change.epoch
-        self.note(f"{node.name} {old_role.value} -> {new_role.value} in epoch {epoch}: {change.reason}")
+        self.add_trace_line(f"{node.name} {old_role.value} -> {new_role.value} in epoch {epoch}: {change.reason}")
         self.counts[f"{old_role.value} -> {new_role.value}"] += 1
         if new_role is Role.OPENING:
             assert node.replica is not None
             self.checker.on_primary(node.name, epoch, node.replica)
 
-    def _halted(self, node: SimulatedNode, halt: Halt) -> None:
+    def _handle_halt(self, node: SimulatedNode, halt: Halt) -> None:
         """Handle a node that stopped itself with a fatal error.
 
         This is expected if its disk lost durable writes and must be rebuilt. Any other halt is an invariant violation.
         """
-        if halt.code != "ROLLED_BACK" or not node.disk.forgot:
+        if halt.code != "ROLLED_BACK" or not node.disk.has_lost_writes:
             raise InvariantViolation("halt", f"{node.name} halted: {halt.code}: {halt.sentence}")
         node.disk.refused = halt.sentence
         self.counts["rolled back disk found"] += 1
-        self._end(node, 0)
-        self.note(f"{node.name} halted: {halt.sentence}")
+        self._end_process(node, 0)
+        self.add_trace_line(f"{node.name} halted: {halt.sentence}")
 
-    def _answer(self, node: SimulatedNode, effect: SendAnswers) -> None:
+    def _check_and_send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         replica = node.replica
         assert replica is not None
         register = replica.node.register
@@ -447,7 +451,8 @@ class SimulatedCluster(SimulatedWorld):
         if reported_batch is not None:
             copies_required = len(register.in_sync) if effect.batch is not None else 1
             holders = sum(
-                server.disk.held(reported_batch, server.member not in node.heard) for server in self.nodes.values()
+                server.disk.has_reported_durable(reported_batch, server.member not in node.heard)
+                for server in self.nodes.values()
             )
             self.checker.on_copies(node.name, effect.copies, copies_required, holders)
         for _, _, seq in effect.answers:
@@ -463,14 +468,14 @@ class SimulatedCluster(SimulatedWorld):
 
     def _send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         for waiter, answer, seq in effect.answers:
-            self.send(node.name, "client", self._receive, waiter, answer, node.name, seq)
+            self.send(node.name, "client", self._deliver_answer, waiter, answer, node.name, seq)
 
-    def _end(self, node: SimulatedNode, surviving_writes: int) -> None:
+    def _end_process(self, node: SimulatedNode, surviving_writes: int) -> None:
         if node.replica is not None:
             self.checker.on_process_end(node.name, node.replica)
         node.disk.lose_power(surviving_writes)
         self._clock_of(node.name).reboot(self.now_us)
-        if node.disk.forgot:
+        if node.disk.has_lost_writes:
             self.checker.forget_promise(node.name)
         self.checker.on_durable_promise(node.name, node.durable_promise)
         node.lives += 1
@@ -479,23 +484,23 @@ class SimulatedCluster(SimulatedWorld):
 
     # -- cluster state
 
-    def active(self) -> list[str]:
+    def serving_primaries(self) -> list[str]:
         """Return the names of the nodes that consider themselves the serving primary."""
         return [name for name, node in self.nodes.items() if node.replica is not None and node.replica.active]
 
-    def in_sync(self) -> bool:
+    def is_in_sync(self) -> bool:
         """Return whether exactly one node is serving as primary and every node, with its current disk, is in sync."""
         all_in_sync = all(node.member in self.register.in_sync for node in self.nodes.values())
-        return all_in_sync and len(self.active()) == 1
+        return all_in_sync and len(self.serving_primaries()) == 1
 
-    def settled(self) -> bool:
+    def is_settled(self) -> bool:
         """Return whether the cluster is in sync and idle, with equal logs that are fully committed and applied."""
         replicas = [node.replica for node in self.nodes.values()]
         data_nodes = [replica.node for replica in replicas if replica is not None]
         positions = {(node.chain.head, node.commit_seq, node.fold.seq) for node in data_nodes}
-        is_busy = any(replica is None or replica.node.writing for replica in replicas)
+        is_busy = any(replica is None or replica.node.is_writing for replica in replicas)
         return (
-            self.in_sync()
+            self.is_in_sync()
             and not is_busy
             and len(positions) == 1
             and all(head.seq == commit_seq == applied_seq for head, commit_seq, applied_seq in positions)

@@ -62,18 +62,18 @@ class CoverageCluster(FaultyCluster):
         self._roles: dict[tuple[str, int], Role] = {}
         super().__init__(*arguments)
 
-    def _role_changed(self, node: SimulatedNode, change: RoleChanged) -> None:
+    def _handle_role_change(self, node: SimulatedNode, change: RoleChanged) -> None:
         self.transitions[change.before, change.reason] += 1
         self._roles[node.name, node.lives] = change.after
-        super()._role_changed(node, change)
+        super()._handle_role_change(node, change)
 
-    def _halted(self, node: SimulatedNode, halt: Halt) -> None:
+    def _handle_halt(self, node: SimulatedNode, halt: Halt) -> None:
         """Count a node's transition to the halted role.
 
         It must be counted here because, unlike other transitions, it emits no `RoleChanged` effect.
         """
         self.transitions[self._roles.get((node.name, node.lives), FOLLOWING), "fatal error"] += 1
-        super()._halted(node, halt)
+        super()._handle_halt(node, halt)
 
 
 class FaultCoverage(NamedTuple):
@@ -98,11 +98,11 @@ class FaultCoverage(NamedTuple):
             "pairs": {f"{first}, then {second}": self.pairs[first, second] for first, second in PAIRS},
         }
 
-    def never_met(self) -> dict[str, list[str]]:
+    def uncovered_items(self) -> dict[str, list[str]]:
         """Return the names of the items that never occurred, grouped as in `counts`."""
         return {group: [name for name, times in counts.items() if not times] for group, counts in self.counts().items()}
 
-    def figures(self) -> str:
+    def format_summary(self) -> str:
         """Return a summary such as `transitions 9 of 9, faults 9 of 9, pairs 80 of 81`."""
         counts = self.counts().items()
         return ", ".join(f"{group} {sum(map(bool, items.values()))} of {len(items)}" for group, items in counts)

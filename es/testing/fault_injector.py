@@ -75,31 +75,31 @@ class FaultInjector:
         self.pairs: Counter[tuple[str, str]] = Counter()
         self._random = random.Random(f"faults {seed}")
         self._fault_random = self._random
-        self._number = 0
-        self._quiet_until_us = 0
-        self._leaves_until_us = 0
-        self._recent: list[tuple[str, int]] = []
-        self._kinds = [kind for kind, weight in profile.weights for _ in range(weight)]
+        self._fault_number = 0
+        self._no_faults_until_us = 0
+        self._handover_until_us = 0
+        self._recent_faults: list[tuple[str, int]] = []
+        self._weighted_kinds = [kind for kind, weight in profile.weights for _ in range(weight)]
         self._injectors: dict[str, Callable[[], int | None]] = {
             "crash": self._crash,
             "power cut": self._power_cut,
             "crash in takeover": self._crash_in_takeover,
-            "wipe": self._wipe,
+            "wipe": self._wipe_disk,
             "pause": self._pause,
-            "cut": self._cut,
+            "cut": self._cut_random_link,
             "one-way cut": self._one_way_cut,
             "isolate": self._isolate,
             "witness crash": self._witness_crash,
             "clock jump": self._clock_jump,
             "write error": self._write_error,
-            "damage": self._damage,
-            "lying disk": self._lying_disk,
-            "pause in a turn": self._pause_in_a_turn,
+            "damage": self._corrupt_disk,
+            "lying disk": self._fake_fsync_then_crash,
+            "pause in a turn": self._freeze_mid_iteration,
             "lost lease": self._lose_lease,
-            "one stays down": self._one_stays_down,
+            "one stays down": self._keep_node_down,
             "witness pause": self._witness_pause,
             SWITCHOVER: self._switchover,
-            ORDERLY_END: self._orderly_end,
+            ORDERLY_END: self._shut_down_gracefully,
         }
         self._schedule_fault()
         self._handover_random = random.Random(f"leaving {seed}")
@@ -107,23 +107,25 @@ class FaultInjector:
             self._schedule_handover()
 
     @property
-    def due(self) -> int:
+    def fault_count(self) -> int:
         """The number of faults so far: those injected plus those skipped because they are listed in `without`."""
         return len(self.struck) + self.left_out
 
     def _schedule_fault(self) -> None:
         mean_ms = self.profile.fault_every_ms * (1 + self.cluster.now_us // CALMING_US)
-        self.cluster.after(self._random.randint(mean_ms // 4, 2 * mean_ms) * 1000, self._inject_next_fault)
+        self.cluster.call_later(self._random.randint(mean_ms // 4, 2 * mean_ms) * 1000, self._inject_next_fault)
 
     def _inject_next_fault(self) -> None:
         if not self.stopped:
             self._schedule_fault()
-            self._inject(self._random.choice(self._kinds), self._random)
+            self._inject(self._random.choice(self._weighted_kinds), self._random)
 
     def _schedule_handover(self) -> None:
         """Schedule the next switchover or shutdown. These are not faults, but may overlap with any fault."""
         every_ms = self.profile.leave_every_ms
-        self.cluster.after(self._handover_random.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_handover)
+        self.cluster.call_later(
+            self._handover_random.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_handover
+        )
 
     def _inject_handover(self) -> None:
         if not self.stopped:
@@ -132,31 +134,33 @@ class FaultInjector:
 
     def _inject(self, kind: str, generator: random.Random) -> None:
         self._fault_random = random.Random(generator.getrandbits(64))
-        self._number += 1
-        if self._number in self.without:
+        self._fault_number += 1
+        if self._fault_number in self.without:
             self.left_out += 1
             return
-        if self.cluster.now_us < self._quiet_until_us:
+        if self.cluster.now_us < self._no_faults_until_us:
             return
         effect_us = self._injectors[kind]()
         if effect_us is not None:
-            self.cluster.note(f"that was fault {self._number}: {kind}")
-            self.struck.append(self._number)
-            self._count(kind, effect_us)
+            self.cluster.add_trace_line(f"that was fault {self._fault_number}: {kind}")
+            self.struck.append(self._fault_number)
+            self._count_fault(kind, effect_us)
 
-    def _count(self, kind: str, effect_us: int) -> None:
+    def _count_fault(self, kind: str, effect_us: int) -> None:
         now_us = self.cluster.now_us
         self.faults[kind] += 1
-        self._recent = [(earlier_kind, until_us) for earlier_kind, until_us in self._recent if until_us >= now_us]
-        self.pairs.update((earlier_kind, kind) for earlier_kind, _ in self._recent)
-        self._recent.append((kind, now_us + effect_us + AFTERMATH_US))
+        self._recent_faults = [
+            (earlier_kind, until_us) for earlier_kind, until_us in self._recent_faults if until_us >= now_us
+        ]
+        self.pairs.update((earlier_kind, kind) for earlier_kind, _ in self._recent_faults)
+        self._recent_faults.append((kind, now_us + effect_us + AFTERMATH_US))
 
     def _random_us(self, max_ms: int) -> int:
         return self._fault_random.randint(10, max_ms) * 1000
 
     def _pick_node(self) -> str:
         """Pick a random node, with a bias toward the current primary."""
-        primaries = self.cluster.active()
+        primaries = self.cluster.serving_primaries()
         return (
             primaries[0]
             if primaries and self._fault_random.random() < 0.6
@@ -167,48 +171,50 @@ class FaultInjector:
 
     def _crash(self) -> int | None:
         name = self._pick_node()
-        return self._crash_and_restart(name, self._down_us()) if self.cluster.nodes[name].replica is not None else None
+        if self.cluster.nodes[name].replica is None:
+            return None
+        return self._crash_and_restart(name, self._random_downtime_us())
 
     def _crash_and_restart(self, name: str, down_us: int) -> int:
         self.cluster.crash(name)
-        self.cluster.after(down_us, self.cluster.restart, name)
+        self.cluster.call_later(down_us, self.cluster.restart, name)
         return down_us
 
-    def _down_us(self) -> int:
+    def _random_downtime_us(self) -> int:
         return self._random_us(self.profile.down_ms_max)
 
     def _crash_in_takeover(self) -> int | None:
         """Take the primary down for long enough to fail over, and crash its successor during the promotion."""
-        cluster, primaries = self.cluster, self.cluster.active()
+        cluster, primaries = self.cluster, self.cluster.serving_primaries()
         if not primaries:
             return None
-        down_us = self._crash_and_restart(primaries[0], 3 * cluster.timing.grace_us + self._down_us())
+        down_us = self._crash_and_restart(primaries[0], 3 * cluster.timing.grace_us + self._random_downtime_us())
         (successor,) = cluster.nodes.keys() - {primaries[0]}
-        self._crash_promoting(successor, self._down_us(), cluster.now_us + down_us)
+        self._crash_when_promoting(successor, self._random_downtime_us(), cluster.now_us + down_us)
         return down_us
 
-    def _crash_promoting(self, successor: str, down_us: int, until_us: int) -> None:
+    def _crash_when_promoting(self, successor: str, down_us: int, until_us: int) -> None:
         replica = self.cluster.nodes[successor].replica
         if self.stopped or replica is None or self.cluster.now_us >= until_us:
             return
         if replica.role in PROMOTING:
             self._crash_and_restart(successor, down_us)
         else:
-            self.cluster.after(LOOK_EVERY_US, self._crash_promoting, successor, down_us, until_us)
+            self.cluster.call_later(LOOK_EVERY_US, self._crash_when_promoting, successor, down_us, until_us)
 
     def _power_cut(self) -> int | None:
         """Crash both servers at the same instant and restart them in random order."""
         running_nodes = [name for name, node in self.cluster.nodes.items() if node.replica is not None]
-        return max(self._crash_and_restart(name, self._down_us()) for name in running_nodes) if running_nodes else None
+        return max((self._crash_and_restart(name, self._random_downtime_us()) for name in running_nodes), default=None)
 
-    def _wipe(self) -> int | None:
+    def _wipe_disk(self) -> int | None:
         cluster = self.cluster
         out_of_sync_nodes = [
             name for name, node in cluster.nodes.items() if node.member not in cluster.register.in_sync
         ]
         if not out_of_sync_nodes or cluster.nodes[out_of_sync_nodes[0]].replica is None:
             return None
-        down_us = self._crash_and_restart(out_of_sync_nodes[0], self._down_us())
+        down_us = self._crash_and_restart(out_of_sync_nodes[0], self._random_downtime_us())
         cluster.wipe(out_of_sync_nodes[0])
         return down_us
 
@@ -217,7 +223,7 @@ class FaultInjector:
         self.cluster.pause(self._pick_node(), duration_us)
         return duration_us
 
-    def _pause_in_a_turn(self) -> int | None:
+    def _freeze_mid_iteration(self) -> int | None:
         """Freeze a process between reading its clock and draining its input."""
         duration_us = self._random_us(self.profile.pause_ms_max)
         ready_sources = self._fault_random.sample(SOURCES, self._fault_random.randint(1, len(SOURCES)))
@@ -230,7 +236,7 @@ class FaultInjector:
         self.cluster.pause_witness(duration_us)
         return duration_us
 
-    def _cut(self) -> int | None:
+    def _cut_random_link(self) -> int | None:
         first, second = self._fault_random.sample(["a", "b", WITNESS], 2)
         return self._cut_links([(first, second), (second, first)])
 
@@ -249,8 +255,8 @@ class FaultInjector:
         return duration_us
 
     def _witness_crash(self) -> int | None:
-        down_us = self._down_us()
-        crash = self._fault_random.choice((self.cluster.crash_witness, self.cluster.crash_witness_saving))
+        down_us = self._random_downtime_us()
+        crash = self._fault_random.choice((self.cluster.crash_witness, self.cluster.crash_witness_during_save))
         crash(down_us)
         return down_us
 
@@ -263,25 +269,25 @@ class FaultInjector:
     # -- switchover and graceful shutdown
 
     def _switchover(self) -> int | None:
-        primaries = self.cluster.active()
+        primaries = self.cluster.serving_primaries()
         if not primaries:
             return None
-        self.cluster.leave(primaries[0])
-        return self._handover_us()
+        self.cluster.start_switchover(primaries[0])
+        return self._start_handover_window()
 
-    def _orderly_end(self) -> int | None:
+    def _shut_down_gracefully(self) -> int | None:
         name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
             return None
-        down_us = self._down_us()
-        self.cluster.end(name, down_us)
-        return self._handover_us() + down_us
+        down_us = self._random_downtime_us()
+        self.cluster.shut_down(name, down_us)
+        return self._start_handover_window() + down_us
 
-    def _handover_us(self) -> int:
+    def _start_handover_window(self) -> int:
         """Return the maximum duration of a handover, and inject no false fsyncs until then: they would lose data."""
         timing = self.cluster.timing
         duration_us = timing.lease_us + timing.grace_us
-        self._leaves_until_us = self.cluster.now_us + duration_us
+        self._handover_until_us = self.cluster.now_us + duration_us
         return duration_us
 
     # -- leases
@@ -292,8 +298,8 @@ class FaultInjector:
         Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
         next epoch and then let them through.
         """
-        cluster, primaries = self.cluster, self.cluster.active()
-        if len(primaries) != 1 or not cluster.in_sync():
+        cluster, primaries = self.cluster, self.cluster.serving_primaries()
+        if len(primaries) != 1 or not cluster.is_in_sync():
             return None
         name, successor = primaries[0], PEER[primaries[0]]
         isolation_us = cluster.timing.grace_us + self._random_us(self.profile.cut_ms_max)
@@ -301,17 +307,17 @@ class FaultInjector:
             before_us = READ_ONLY_US + self._random_us(2 * cluster.timing.grace_us // 1_000)
             readers_us = self._fault_random.randint(READ_ONLY_US, before_us)
             self._cut_from_witness(name, before_us + isolation_us)
-            cluster.after(before_us - readers_us, self._allow_only_readers, name, readers_us + isolation_us)
-            cluster.after(before_us, self._cut_from_peer, name, isolation_us)
+            cluster.call_later(before_us - readers_us, self._allow_only_readers, name, readers_us + isolation_us)
+            cluster.call_later(before_us, self._cut_from_peer, name, isolation_us)
             return before_us + isolation_us
         patience_us = 2 * cluster.timing.grace_us
         self._cut_from_witness(name, patience_us + isolation_us)
         cluster.cut([(name, successor)], FOREVER_US)
         self._allow_only_readers(name, patience_us + isolation_us)
-        self._beacon_to_claimant(name, cluster.now_us + patience_us, isolation_us)
+        self._let_beacons_reach_claimant(name, cluster.now_us + patience_us, isolation_us)
         return patience_us + isolation_us
 
-    def _beacon_to_claimant(self, name: str, until_us: int, isolation_us: int) -> None:
+    def _let_beacons_reach_claimant(self, name: str, until_us: int, isolation_us: int) -> None:
         """Wait for the backup to attempt a takeover, let the primary's heartbeats through, then partition the two.
 
         The backup gets no replies from the witness meanwhile.
@@ -320,12 +326,12 @@ class FaultInjector:
         replica = cluster.nodes[successor].replica
         is_claiming = replica is not None and replica.role in (Role.PROMISING, Role.CLAIMING)
         if not self.stopped and not is_claiming and cluster.now_us < until_us:
-            cluster.after(LOOK_EVERY_US, self._beacon_to_claimant, name, until_us, isolation_us)
+            cluster.call_later(LOOK_EVERY_US, self._let_beacons_reach_claimant, name, until_us, isolation_us)
             return
-        cluster.mend([(name, successor)])
+        cluster.restore_links([(name, successor)])
         if is_claiming and not self.stopped:
             cluster.cut([(WITNESS, successor)], HEIR_DEAF_US)
-            cluster.after(HEIR_DEAF_US, self._cut_from_peer, name, isolation_us)
+            cluster.call_later(HEIR_DEAF_US, self._cut_from_peer, name, isolation_us)
 
     def _cut_from_witness(self, name: str, duration_us: int) -> None:
         self.cluster.cut([(name, WITNESS), (WITNESS, name)], duration_us)
@@ -336,18 +342,18 @@ class FaultInjector:
 
     def _allow_only_readers(self, name: str, duration_us: int) -> None:
         if not self.stopped:
-            self.cluster.leave_readers(name, duration_us)
+            self.cluster.allow_only_readers(name, duration_us)
 
     # -- long outages
 
-    def _one_stays_down(self) -> int | None:
+    def _keep_node_down(self) -> int | None:
         """Keep a node down for the rest of the fault phase, unless the other node could not be primary alone."""
         cluster = self.cluster
         if not self._is_healthy():
             return None
         name = self._pick_node()
-        cluster.retire(name)
-        cluster.after(NEEDED_AFTER_US, self._bring_back_if_needed, name)
+        cluster.crash_and_keep_down(name)
+        cluster.call_later(NEEDED_AFTER_US, self._bring_back_if_needed, name)
         return FOREVER_US
 
     def _bring_back_if_needed(self, name: str) -> None:
@@ -360,7 +366,7 @@ class FaultInjector:
         if cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
             cluster.bring_back(name)
         elif not self.stopped:
-            cluster.after(NEEDED_AFTER_US, self._bring_back_if_needed, name)
+            cluster.call_later(NEEDED_AFTER_US, self._bring_back_if_needed, name)
 
     # -- disks
 
@@ -369,28 +375,28 @@ class FaultInjector:
         name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
             return None
-        duration_us = self._fault_random.choice((0, self._down_us()))
+        duration_us = self._fault_random.choice((0, self._random_downtime_us()))
         self.cluster.fail_fsync(name, duration_us)
-        self._supervise(name, self.cluster.now_us + duration_us + 2 * SUPERVISED_US)
+        self._restart_repeatedly(name, self.cluster.now_us + duration_us + 2 * SUPERVISED_US)
         return duration_us
 
-    def _supervise(self, name: str, until_us: int) -> None:
+    def _restart_repeatedly(self, name: str, until_us: int) -> None:
         if self.cluster.now_us >= until_us:
             self.cluster.mend_disk(name)
         elif not self.stopped:
-            self.cluster.after(SUPERVISED_US, self._supervise, name, until_us)
+            self.cluster.call_later(SUPERVISED_US, self._restart_repeatedly, name, until_us)
         self.cluster.restart(name)
 
-    def _damage(self) -> int | None:
+    def _corrupt_disk(self) -> int | None:
         """Crash a node and flip a bit on its disk. It refuses to start until it is rebuilt."""
         name = self._pick_node()
         if self.cluster.nodes[name].replica is None or not self._is_safe_without(name):
             return None
-        down_us = IN_FLIGHT_US + self._down_us()
-        rebuilt_us = down_us + self._down_us()
+        down_us = IN_FLIGHT_US + self._random_downtime_us()
+        rebuilt_us = down_us + self._random_downtime_us()
         self.cluster.crash(name)
-        self.cluster.after(down_us, self._corrupt_and_start, name)
-        self.cluster.after(rebuilt_us, self.cluster.rebuild, name)
+        self.cluster.call_later(down_us, self._corrupt_and_start, name)
+        self.cluster.call_later(rebuilt_us, self.cluster.rebuild, name)
         return rebuilt_us
 
     def _corrupt_and_start(self, name: str) -> None:
@@ -402,34 +408,34 @@ class FaultInjector:
         """
         cluster = self.cluster
         is_down = cluster.nodes[name].replica is None
-        if is_down and self._is_safe_without(name) and not cluster.saves_swap_of(name):
-            cluster.damage(name)
+        if is_down and self._is_safe_without(name) and not cluster.is_saving_swap_of(name):
+            cluster.corrupt_disk(name)
         cluster.restart(name)
 
     def _is_safe_without(self, name: str) -> bool:
         """Return whether the other node is in sync and has an intact disk, and so holds the complete log."""
         other = self.cluster.nodes[PEER[name]]
-        is_intact = not (other.disk.refused or other.disk.rotten or other.disk.forgot)
+        is_intact = not (other.disk.refused or other.disk.rotten or other.disk.has_lost_writes)
         return is_intact and other.member in self.cluster.register.in_sync
 
-    def _lying_disk(self) -> int | None:
+    def _fake_fsync_then_crash(self) -> int | None:
         """Make a backup's disk report cached writes as durable, then cut its power.
 
         The backup loses writes that it has acknowledged, so it must not become primary before the loss is detected.
         This fault therefore requires a running, reachable primary, which detects the loss.
         """
         cluster = self.cluster
-        primaries = cluster.active()
+        primaries = cluster.serving_primaries()
         if len(primaries) != 1 or not self._is_healthy() or not self._is_following(PEER[primaries[0]]):
             return None
-        if cluster.now_us < self._leaves_until_us:
+        if cluster.now_us < self._handover_until_us:
             return None
         name = PEER[primaries[0]]
         lie_us, down_us = self._random_us(LIE_MS_MAX), self._fault_random.randint(10, 200) * 1_000
-        self._quiet_until_us = cluster.now_us + lie_us + down_us + FOUND_US
-        cluster.faults = cluster.faults.calmed(["fsync_stall"])
-        cluster.lie(name, lie_us + 1)
-        cluster.after(lie_us, self._lose_cached_writes, name, self._fault_random.random(), down_us)
+        self._no_faults_until_us = cluster.now_us + lie_us + down_us + FOUND_US
+        cluster.faults = cluster.faults.without_rates(["fsync_stall"])
+        cluster.fake_fsync(name, lie_us + 1)
+        cluster.call_later(lie_us, self._lose_cached_writes, name, self._fault_random.random(), down_us)
         return lie_us + down_us
 
     def _lose_cached_writes(self, name: str, share: float, down_us: int) -> None:
@@ -438,12 +444,12 @@ class FaultInjector:
         cluster = self.cluster
         primary = cluster.nodes[PEER[name]].replica
         cluster.crash(name, keep=lambda unflushed_count: int(share * unflushed_count))
-        if primary is not None and primary.active and cluster.in_sync():
+        if primary is not None and primary.active and cluster.is_in_sync():
             cluster.checker.counted_on[name] = primary.node.commit_seq
-        cluster.after(down_us, cluster.restart, name)
-        cluster.after(down_us + FOUND_US, self._end_quiet, name)
+        cluster.call_later(down_us, cluster.restart, name)
+        cluster.call_later(down_us + FOUND_US, self._resume_faults, name)
 
-    def _end_quiet(self, name: str) -> None:
+    def _resume_faults(self, name: str) -> None:
         self.cluster.checker.counted_on.pop(name, None)
         self.cluster.rebuild(name)
         if not self.stopped:
@@ -455,15 +461,15 @@ class FaultInjector:
         replica = cluster.nodes[name].replica
         if replica is None or replica.following is None or replica.role is not Role.FOLLOWING:
             return False
-        silent_us = replica.following.silent_us(cluster.clock(name).boot_us)
-        return silent_us < cluster.timing.grace_us // 2 and not cluster.swap_under_way(name)
+        silent_us = replica.following.primary_silence_us(cluster.clock(name).boot_us)
+        return silent_us < cluster.timing.grace_us // 2 and not cluster.has_swap_in_flight(name)
 
     def _is_healthy(self) -> bool:
         """Return whether all nodes are running and in sync, with no cut links and no disk faults."""
         cluster = self.cluster
         now_us = cluster.now_us
         are_nodes_healthy = all(
-            node.replica is not None and node.paused_until_us <= now_us and node.disk.is_well(now_us)
+            node.replica is not None and node.paused_until_us <= now_us and node.disk.is_healthy(now_us)
             for node in cluster.nodes.values()
         )
-        return are_nodes_healthy and cluster.in_sync() and not cluster.cuts and cluster.witness is not None
+        return are_nodes_healthy and cluster.is_in_sync() and not cluster.cuts and cluster.witness is not None

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 RATES = ("loss", "duplication", "slow", "fsync_stall")
-"""Names of the profile's probability fields, which `FaultProfile.calmed` can set to zero."""
+"""Names of the profile's probability fields, which `FaultProfile.without_rates` can set to zero."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -53,14 +53,14 @@ class FaultProfile:
         """The names of all fault kinds in this profile."""
         return tuple(kind for kind, _ in self.weights)
 
-    def calmed(self, names: Iterable[str]) -> FaultProfile:
+    def without_rates(self, names: Iterable[str]) -> FaultProfile:
         """Return a copy of the profile with the named fault rates (see `RATES`) set to zero."""
         zeros: dict[str, Any] = dict.fromkeys(names, 0.0)
         assert zeros.keys() <= set(RATES)
         return replace(self, **zeros)
 
     @staticmethod
-    def drawn(seed: int) -> FaultProfile:
+    def randomized(seed: int) -> FaultProfile:
         """Return a random profile for `seed`.
 
         Varying the profile makes rare faults frequent in some schedules, which produces combinations that one average

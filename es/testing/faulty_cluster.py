@@ -91,7 +91,7 @@ class FrozenLoopIteration(NamedTuple):
     thaws_us: int
     ready: Sequence[str]
 
-    def is_old_for(self, source: str, now_us: int) -> bool:
+    def uses_stale_clock(self, source: str, now_us: int) -> bool:
         """Return whether input from `source` at `now_us` is processed with the clock reading from before the freeze.
 
         A server reads the clock again before each input source, so only the first source after the freeze can see the
@@ -121,7 +121,7 @@ class FaultyCluster(SimulatedCluster):
         self._witness_resumes_us = 0
         self.is_witness_empty = False
         """Whether the witness's disk has no register. `register` is then the last one on its previous disk."""
-        self._retired: set[str] = set()
+        self._nodes_kept_down: set[str] = set()
         self._is_healed = False
         self._read_only_until_us: dict[str, int] = {}
         super().__init__(seed, lambda: (*machines(), ReadProbeMachine()), load, timing, faults, servers)
@@ -136,26 +136,26 @@ class FaultyCluster(SimulatedCluster):
         `keep` maps the number of unflushed writes to the number that survive. By default the number is random.
         """
         node = self.nodes[name]
-        unflushed_count = node.disk.at_risk
-        self._end(node, keep(unflushed_count) if keep is not None else self.between(0, unflushed_count))
-        self.note(f"{name} crashed")
+        unflushed_count = node.disk.unflushed_write_count
+        self._end_process(node, keep(unflushed_count) if keep is not None else self.random_between(0, unflushed_count))
+        self.add_trace_line(f"{name} crashed")
 
     def restart(self, name: str) -> None:
-        """Restart a node from its disk, if it is down and not being kept down by `retire`."""
-        if self.nodes[name].replica is None and name not in self._retired:
+        """Restart a node from its disk, if it is down and not being kept down by `crash_and_keep_down`."""
+        if self.nodes[name].replica is None and name not in self._nodes_kept_down:
             self._boot(self.nodes[name])
             if self.nodes[name].replica is not None:
-                self.note(f"{name} restarted")
+                self.add_trace_line(f"{name} restarted")
 
-    def retire(self, name: str) -> None:
+    def crash_and_keep_down(self, name: str) -> None:
         """Crash a node and keep it down until `bring_back` or `heal` is called."""
         self.crash(name)
-        self._retired.add(name)
+        self._nodes_kept_down.add(name)
 
     def bring_back(self, name: str) -> None:
-        """Restart a node that `retire` has kept down."""
-        if name in self._retired:
-            self._retired.remove(name)
+        """Restart a node that `crash_and_keep_down` has kept down."""
+        if name in self._nodes_kept_down:
+            self._nodes_kept_down.remove(name)
             self.restart(name)
 
     def wipe(self, name: str) -> None:
@@ -164,7 +164,7 @@ class FaultyCluster(SimulatedCluster):
         self.nodes[name].disk.replace()
         self.checker.forget_promise(name)
         self.checker.counted_on.pop(name, None)
-        self.note(f"{name} wiped")
+        self.add_trace_line(f"{name} wiped")
 
     def restore(self, name: str) -> None:
         """Replace a node's disk with one that holds only its committed batches, as if restored from a backup."""
@@ -172,7 +172,7 @@ class FaultyCluster(SimulatedCluster):
         batches = tuple(batch for batch in log.batches() if batch.last_seq <= log.commit_seq())
         self.wipe(name)
         self.nodes[name].log.write(LogWrite(batches, commit_seq=log.commit_seq()))
-        self.note(f"{name} restored up to seq {log.commit_seq()}")
+        self.add_trace_line(f"{name} restored up to seq {log.commit_seq()}")
 
     def rebuild(self, name: str) -> None:
         """If the node refused to start on its disk, wipe the disk and restart the node to resync from its peer."""
@@ -184,63 +184,63 @@ class FaultyCluster(SimulatedCluster):
         """Make the next write fail, and all writes for `duration_us`, as on a full or read-only disk."""
         self.nodes[name].disk.fails_next = True
         self.nodes[name].disk.failing_until_us = self.now_us + duration_us
-        self.note(f"{name}'s disk fails" + (f" for {duration_us // 1000} ms" if duration_us else " once"))
+        self.add_trace_line(f"{name}'s disk fails" + (f" for {duration_us // 1000} ms" if duration_us else " once"))
 
     def mend_disk(self, name: str) -> None:
         """Clear a disk's scheduled failures and flush its cached writes."""
         self.nodes[name].disk.recover()
 
-    def lie(self, name: str, duration_us: int) -> None:
+    def fake_fsync(self, name: str, duration_us: int) -> None:
         """Make a disk report cached writes as durable for `duration_us`. A crash in that time can lose them."""
-        self.nodes[name].disk.lie(self.now_us + duration_us)
-        self.note(f"{name}'s disk lies for {duration_us // 1000} ms")
+        self.nodes[name].disk.fake_fsync(self.now_us + duration_us)
+        self.add_trace_line(f"{name}'s disk lies for {duration_us // 1000} ms")
 
-    def damage(self, name: str) -> bool:
+    def corrupt_disk(self, name: str) -> bool:
         """Flip a bit on a node's disk, to be detected at the next start. Return False if the log is empty."""
-        is_corrupt = self.nodes[name].disk.rot(self.random)
-        self.note(f"{name}'s disk has a flipped bit")
+        is_corrupt = self.nodes[name].disk.corrupt_bit(self.random)
+        self.add_trace_line(f"{name}'s disk has a flipped bit")
         return is_corrupt
 
     def pause(self, name: str, duration_us: int) -> None:
         """Pause a node for `duration_us`, as with SIGSTOP and SIGCONT."""
         node = self.nodes[name]
         node.paused_until_us = max(node.paused_until_us, self.now_us + duration_us)
-        self.note(f"{name} paused for {duration_us // 1000} ms")
+        self.add_trace_line(f"{name} paused for {duration_us // 1000} ms")
 
-    def stall(self, name: str, duration_us: int) -> None:
+    def stall_disk(self, name: str, duration_us: int) -> None:
         """Make a node's disk hang, delaying new writes by `duration_us`."""
         disk = self.nodes[name].disk
         disk.free_us = max(disk.free_us, self.now_us) + duration_us
-        self.note(f"{name}'s disk hangs for {duration_us // 1000} ms")
+        self.add_trace_line(f"{name}'s disk hangs for {duration_us // 1000} ms")
 
     # -- switchover and graceful shutdown
 
-    def leave(self, name: str) -> None:
+    def start_switchover(self, name: str) -> None:
         """Start a planned switchover away from the node."""
-        self._leave(name, ends=False)
+        self._start_leaving(name, ends=False)
 
-    def end(self, name: str, down_us: int) -> None:
+    def shut_down(self, name: str, down_us: int) -> None:
         """Shut a node down gracefully, as with SIGTERM, keeping all its writes. Restart it after `down_us`."""
-        if self._leave(name, ends=True):
-            self._end_if_left(self.nodes[name], self.nodes[name].lives, down_us)
+        if self._start_leaving(name, ends=True):
+            self._exit_after_leaving(self.nodes[name], self.nodes[name].lives, down_us)
 
-    def _leave(self, name: str, *, ends: bool) -> bool:
+    def _start_leaving(self, name: str, *, ends: bool) -> bool:
         node = self.nodes[name]
         if node.replica is None or node.paused_until_us > self.now_us:
             return False
-        self.note(f"{name} {'ends' if ends else 'leaves'} in good order")
-        self._carry_out(node, node.replica.leave(self.clock(name), ends=ends))
+        self.add_trace_line(f"{name} {'ends' if ends else 'leaves'} in good order")
+        self._run_effects(node, node.replica.leave(self.clock(name), ends=ends))
         return True
 
-    def _end_if_left(self, node: SimulatedNode, run_number: int, down_us: int) -> None:
+    def _exit_after_leaving(self, node: SimulatedNode, run_number: int, down_us: int) -> None:
         if node.replica is None or node.lives != run_number:
             return
         if node.paused_until_us > self.now_us or not node.replica.has_left(self.clock(node.name)):
-            self.after(LOOK_EVERY_US, self._end_if_left, node, run_number, down_us)
+            self.call_later(LOOK_EVERY_US, self._exit_after_leaving, node, run_number, down_us)
             return
-        self._end(node, node.disk.at_risk)
-        self.note(f"{node.name} ended")
-        self.after(0 if self._is_healed else down_us, self.restart, node.name)
+        self._end_process(node, node.disk.unflushed_write_count)
+        self.add_trace_line(f"{node.name} ended")
+        self.call_later(0 if self._is_healed else down_us, self.restart, node.name)
 
     # -- freezing within a loop iteration
 
@@ -254,32 +254,36 @@ class FaultyCluster(SimulatedCluster):
             self.now_us, self.clock(name), self.now_us + duration_us, ready
         )
         self.pause(name, duration_us)
-        self.note(f"{name} has yet to drain {', '.join(ready)}")
+        self.add_trace_line(f"{name} has yet to drain {', '.join(ready)}")
 
     def clock(self, process: str) -> ClockReading:
         iteration = self._resuming_iterations.get(process)
         return super().clock(process) if iteration is None else iteration.reading
 
-    def read_us(self, process: str) -> int:
+    def clock_read_at_us(self, process: str) -> int:
         iteration = self._resuming_iterations.get(process)
-        return super().read_us(process) if iteration is None else iteration.read_us
+        return super().clock_read_at_us(process) if iteration is None else iteration.read_us
 
-    def run_at(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
+    def run_on_node(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0) and arguments[:1] != (READER,):
             self.counts["cut off"] += 1
             return
-        self._drain(REQUESTS, name, super().run_at, name, call, *arguments)
+        self._handle_input(REQUESTS, name, super().run_on_node, name, call, *arguments)
 
     def _deliver(self, name: str, message: Message, sender: str) -> None:
-        self._drain(_SOURCE_OF.get(type(message), REPAIR), name, super()._deliver, name, message, sender)
+        self._handle_input(_SOURCE_OF.get(type(message), REPAIR), name, super()._deliver, name, message, sender)
 
-    def _persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
-        self._drain(WRITER, node.name, super()._persisted, node, run_number, serial)
+    def _notify_persisted(self, node: SimulatedNode, run_number: int, serial: int) -> None:
+        self._handle_input(WRITER, node.name, super()._notify_persisted, node, run_number, serial)
 
-    def _drain(self, source: str, name: str, call: Callable[..., None], *arguments: Any) -> None:
+    def _handle_input(self, source: str, name: str, call: Callable[..., None], *arguments: Any) -> None:
         """Run `call`, using the clock reading from before a freeze if that still applies to `source`."""
         iteration = self._frozen_iterations.get(name)
-        if iteration is not None and self._is_resuming(name, iteration) and iteration.is_old_for(source, self.now_us):
+        if (
+            iteration is not None
+            and self._is_resuming(name, iteration)
+            and iteration.uses_stale_clock(source, self.now_us)
+        ):
             self._resuming_iterations[name] = iteration
             call(*arguments)
             del self._resuming_iterations[name]
@@ -291,9 +295,9 @@ class FaultyCluster(SimulatedCluster):
         self._refresh_clock(node.name)
         super()._flush(node, run_number)
 
-    def _wake(self, node: SimulatedNode, run_number: int) -> None:
+    def _tick_and_reschedule(self, node: SimulatedNode, run_number: int) -> None:
         self._refresh_clock(node.name)
-        super()._wake(node, run_number)
+        super()._tick_and_reschedule(node, run_number)
 
     def _refresh_clock(self, name: str) -> None:
         """Discard the clock reading from before a freeze once the process has resumed."""
@@ -321,7 +325,7 @@ class FaultyCluster(SimulatedCluster):
         if node.replica is None or iteration is None:
             super()._postpone(node, call, *arguments)
         else:
-            self.after(
+            self.call_later(
                 iteration.thaws_us - self.now_us + self._resume_delay_us(iteration, call, arguments), call, *arguments
             )
 
@@ -332,39 +336,43 @@ class FaultyCluster(SimulatedCluster):
 
         The input sources that were ready run first, in order, then the timers and all other input.
         """
-        if call in (self._wake, self._flush):
+        if call in (self._tick_and_reschedule, self._flush):
             return TURN_US
         source = (
-            WRITER if call == self._persisted
-            else REQUESTS if call == self.run_at
+            WRITER if call == self._notify_persisted
+            else REQUESTS if call == self.run_on_node
             else _SOURCE_OF.get(type(arguments[1]), REPAIR)
         )  # fmt: skip
         slot = iteration.ready.index(source) if source in iteration.ready else len(SOURCES)
-        return slot * SLOT_US + self.between(1, SLOT_US - 1)
+        return slot * SLOT_US + self.random_between(1, SLOT_US - 1)
 
     # -- the witness
 
     def crash_witness(self, down_us: int) -> None:
         """Crash the witness and restart it after `down_us`. A write in progress may or may not survive."""
         if self._pending_register_write is not None and self._witness_random.randint(0, 1):
-            self._store(self._pending_register_write.register)
+            self._store_register(self._pending_register_write.register)
         self.witness, self._pending_register_write = None, None
-        self.note("w crashed")
-        self.after(down_us, self.restart_witness)
+        self.add_trace_line("w crashed")
+        self.call_later(down_us, self.restart_witness)
 
-    def crash_witness_saving(self, down_us: int) -> None:
+    def crash_witness_during_save(self, down_us: int) -> None:
         """Crash the witness during its next disk write, before it replies. The write may or may not survive."""
         self._crash_while_saving_down_us = down_us
 
-    def _save(self, register: Register, remaining_effects: Sequence[WitnessEffect]) -> PendingRegisterWrite:
-        pending_write = super()._save(register, remaining_effects)
+    def _start_register_write(
+        self, register: Register, remaining_effects: Sequence[WitnessEffect]
+    ) -> PendingRegisterWrite:
+        pending_write = super()._start_register_write(register, remaining_effects)
         if self._crash_while_saving_down_us is not None:
-            self.after(
-                self._witness_random.randint(0, pending_write.until_us - self.now_us), self._crash_saving, pending_write
+            self.call_later(
+                self._witness_random.randint(0, pending_write.until_us - self.now_us),
+                self._crash_if_still_saving,
+                pending_write,
             )
         return pending_write
 
-    def _crash_saving(self, pending_write: PendingRegisterWrite) -> None:
+    def _crash_if_still_saving(self, pending_write: PendingRegisterWrite) -> None:
         if self._pending_register_write is pending_write and self._crash_while_saving_down_us is not None:
             down_us, self._crash_while_saving_down_us = self._crash_while_saving_down_us, None
             self.crash_witness(down_us)
@@ -381,60 +389,63 @@ class FaultyCluster(SimulatedCluster):
                 self.witness = Witness(None, self.timing, now_us, self.nodes, bootstrap)
             else:
                 self.witness = Witness(self.register, self.timing, now_us, self.nodes)
-            self.note("w restarted")
+            self.add_trace_line("w restarted")
 
     def wipe_witness(self) -> None:
         """Replace the witness's disk with an empty one, as joining a machine does. The process must be down."""
         assert self.witness is None
         self.is_witness_empty = True
-        self.note("w wiped")
+        self.add_trace_line("w wiped")
 
-    def _store(self, register: Register) -> None:
+    def _store_register(self, register: Register) -> None:
         self.is_witness_empty = False
-        super()._store(register)
+        super()._store_register(register)
 
     def pause_witness(self, duration_us: int) -> None:
         """Pause the witness for `duration_us`, as with SIGSTOP and SIGCONT. Messages to it are queued."""
         self._witness_resumes_us = self.now_us + duration_us
-        self.note(f"w paused for {duration_us // 1000} ms")
+        self.add_trace_line(f"w paused for {duration_us // 1000} ms")
 
-    def _ask_witness(self, _: str, message: Message) -> None:
+    def _deliver_to_witness(self, _: str, message: Message) -> None:
         if self.now_us < self._witness_resumes_us:
-            self.after(
-                self._witness_resumes_us - self.now_us + self.between(0, WITNESS_TURN_US), self._ask_witness, _, message
+            self.call_later(
+                self._witness_resumes_us - self.now_us + self.random_between(0, WITNESS_TURN_US),
+                self._deliver_to_witness,
+                _,
+                message,
             )
         else:
-            super()._ask_witness(_, message)
+            super()._deliver_to_witness(_, message)
 
-    def swap_under_way(self, name: str) -> bool:
+    def has_swap_in_flight(self, name: str) -> bool:
         """Return whether a node's compare-and-swap is in transit, queued at the witness or being saved."""
-        return self.saves_swap_of(name) or any(
-            call == self._ask_witness
+        return self.is_saving_swap_of(name) or any(
+            call == self._deliver_to_witness
             and isinstance(message := arguments[1], CompareAndSwap)
             and message.member.node == name
             for _, _, call, arguments in self._events
         )
 
-    def saves_swap_of(self, name: str) -> bool:
+    def is_saving_swap_of(self, name: str) -> bool:
         """Return whether the witness has accepted a node's compare-and-swap but not yet made it durable."""
         return self._pending_register_write is not None and self._pending_register_write.register.primary.node == name
 
     # -- a server that only readers reach
 
-    def leave_readers(self, name: str, duration_us: int) -> None:
+    def allow_only_readers(self, name: str, duration_us: int) -> None:
         """Block a server's clients for `duration_us`, except for one that reads repeatedly."""
         self._read_only_until_us[name] = self.now_us + duration_us
-        self.note(f"only readers reach {name} for {duration_us // 1000} ms")
-        self._read(name)
+        self.add_trace_line(f"only readers reach {name} for {duration_us // 1000} ms")
+        self._read_repeatedly(name)
 
-    def _read(self, name: str) -> None:
+    def _read_repeatedly(self, name: str) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0):
-            self.after(READ_EVERY_US, self._read, name)
-            self.run_at(name, self._submit, READER, ReadProbeMachine.name, None)
+            self.call_later(READ_EVERY_US, self._read_repeatedly, name)
+            self.run_on_node(name, self._submit, READER, ReadProbeMachine.name, None)
 
-    def _receive(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
+    def _deliver_answer(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         if waiter != READER:
-            super()._receive(_, waiter, answer, node, seq)
+            super()._deliver_answer(_, waiter, answer, node, seq)
 
     def _answer_all_but_readers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         answers: list[ClientAnswer] = [answer for answer in effect.answers if answer.waiter != READER]
@@ -450,7 +461,7 @@ class FaultyCluster(SimulatedCluster):
         """
         self.faults, self._is_healed = CALM, True
         self.cuts.clear()
-        self._retired.clear()
+        self._nodes_kept_down.clear()
         self._read_only_until_us.clear()
         self._crash_while_saving_down_us = None
         if self.is_witness_empty and any(node.log.record(REGISTER) for node in self.nodes.values()):
@@ -461,10 +472,10 @@ class FaultyCluster(SimulatedCluster):
             self.mend_disk(name)
             self.restart(name)
             self.rebuild(name)
-        self.note("healed")
+        self.add_trace_line("healed")
 
     @property
-    def hung_us(self) -> int:
+    def remaining_hang_us(self) -> int:
         """The time until the last disk hang or process pause ends. `heal` does not shorten them."""
         free_us = [max(node.disk.free_us, node.paused_until_us) for node in self.nodes.values()]
         if self._pending_register_write is not None:

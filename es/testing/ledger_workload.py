@@ -72,7 +72,7 @@ class LedgerLoad(RetryingClients):
                 )
         else:
             self._check_read(self.totals_asked[name, number], answer, node)
-        self.answered(name, number, node)
+        self.record_answer(name, number, node)
 
     def _check_read(self, lower_bound: ReadLowerBound, total: int, node: str) -> None:
         if total < lower_bound.total:

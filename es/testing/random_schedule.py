@@ -62,13 +62,13 @@ def run(
     message delays and losses. Trace lines and fault numbers are appended to `trace` and `struck` as they occur. Raise
     `InvariantViolation` if an invariant is broken; exceptions from production code propagate.
     """
-    profile = profile or FaultProfile.drawn(seed)
+    profile = profile or FaultProfile.randomized(seed)
     cluster = CoverageCluster(seed | draw << SEED_BITS, machines, load, timing or Timing(), profile)
     cluster.trace = trace
     injector = FaultInjector(cluster, profile, seed, without, [] if struck is None else struck)
     cluster.run_for(FAULTY_US)
     cluster.run_until(
-        lambda: load.commands >= COMMANDS_MIN and injector.due >= FAULTS_MIN,
+        lambda: load.commands >= COMMANDS_MIN and injector.fault_count >= FAULTS_MIN,
         FAULTY_US_MAX - FAULTY_US,
         f"{COMMANDS_MIN} commands under {FAULTS_MIN} faults",
     )
@@ -76,7 +76,7 @@ def run(
     commands = load.commands
     _heal(cluster)
     load.stop()
-    cluster.run_until(lambda: load.idle() and cluster.settled(), FINISHING_US, "an idle cluster with equal logs")
+    cluster.run_until(lambda: load.idle() and cluster.is_settled(), FINISHING_US, "an idle cluster with equal logs")
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
     cluster.checker.on_end(cluster.logs(), replicas)
     load.check(cluster)
@@ -87,6 +87,6 @@ def run(
 def _heal(cluster: FaultyCluster) -> None:
     """Heal the cluster and check liveness: both nodes must get back in sync, and a commit must follow."""
     cluster.heal()
-    cluster.run_until(cluster.in_sync, cluster.hung_us + HEALING_US, "one active server with both in sync")
+    cluster.run_until(cluster.is_in_sync, cluster.remaining_hang_us + HEALING_US, "one active server with both in sync")
     committed_before = cluster.checker.committed_seq
     cluster.run_until(lambda: cluster.checker.committed_seq > committed_before, COMMIT_US, "a commit after healing")

@@ -44,7 +44,7 @@ class RetryingClients:
         """Start each client after a random delay."""
         self.cluster = cluster
         for client in self.clients:
-            cluster.after(self.random.randint(0, 100_000), self._next, client)
+            cluster.call_later(self.random.randint(0, 100_000), self._send_next_command, client)
 
     def stop(self) -> None:
         """Stop issuing new commands. Outstanding ones are retried until they are answered."""
@@ -54,14 +54,14 @@ class RetryingClients:
         """Return whether no client is waiting for a reply."""
         return all(client.command is None for client in self.clients)
 
-    def answered(self, name: int, number: int, node: str) -> None:
+    def record_answer(self, name: int, number: int, node: str) -> None:
         """Record a reply from `node` and schedule the client's next command. Ignore replies to earlier commands."""
         client = self.clients[name]
         if client.number == number and client.command is not None:
             client.command, client.target = None, node
-            self.cluster.after(self.random.randint(*THINK_US), self._next, client)
+            self.cluster.call_later(self.random.randint(*THINK_US), self._send_next_command, client)
 
-    def _next(self, client: RetryingClient) -> None:
+    def _send_next_command(self, client: RetryingClient) -> None:
         if not self.stopped:
             client.number += 1
             self.commands += 1
@@ -72,9 +72,11 @@ class RetryingClients:
         client.attempt += 1
         waiter = client.name, client.number, client.command
         self.cluster.request(client.target, waiter, self.application, client.command)
-        self.cluster.after(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
+        self.cluster.call_later(
+            self.random.randint(*RETRY_US), self._retry_if_unanswered, client, client.number, client.attempt
+        )
 
-    def _repeat(self, client: RetryingClient, number: int, attempt: int) -> None:
+    def _retry_if_unanswered(self, client: RetryingClient, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
             servers = list(self.cluster.nodes)
             client.target = servers[(servers.index(client.target) + 1) % len(servers)]

@@ -36,7 +36,7 @@ from typing import Any, NamedTuple, Protocol
 from es.codec import GENESIS_HASH
 from es.machine import Machine
 from es.replication.effects import WITNESS, Refusal, SendAnswers
-from es.replication.messages import Beacon, CompareAndSwap, Message, Outdated, Prevote, Register, members
+from es.replication.messages import Beacon, CompareAndSwap, Message, Outdated, Prevote, Register, sorted_members
 from es.replication.timing import Timing
 from es.testing.cluster import CLUSTER_ID, SimulatedCluster, SimulatedNode
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
@@ -119,7 +119,7 @@ class ScriptedClient:
     def idle(self) -> bool:
         return True
 
-    def ask(self, words: Sequence[str], node: str) -> bool:
+    def send_command(self, words: Sequence[str], node: str) -> bool:
         """Send the command given by `words` to `node`. Return False if the words are not a command."""
         command = self.vocabulary.command(words)
         if command is None:
@@ -130,22 +130,24 @@ class ScriptedClient:
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Write a refusal to the trace. Other replies go through `_on_reply`, which also gets the number of copies."""
-        self._note(waiter, node, self._format_reply(answer))
+        self._trace_reply(waiter, node, self._format_reply(answer))
 
     def _send_answers(self, node: SimulatedNode, answers: SendAnswers) -> None:
         for waiter, answer, _ in answers.answers:
             self.cluster.send(node.name, "client", self._on_reply, waiter, answer, node.name, answers.copies)
 
     def _on_reply(self, _: str, waiter: Any, answer: Any, node: str, copies: int) -> None:
-        self._note(waiter, node, f"{self._format_reply(answer)} ({copies} {'copy' if copies == 1 else 'copies'})")
+        self._trace_reply(
+            waiter, node, f"{self._format_reply(answer)} ({copies} {'copy' if copies == 1 else 'copies'})"
+        )
 
     def _format_reply(self, answer: Any) -> str:
         if isinstance(answer, Refusal):
             return answer.code if answer.primary is None else f"{answer.code}, ask {answer.primary}"
         return self.vocabulary.told(answer)
 
-    def _note(self, waiter: Any, node: str, text: str) -> None:
-        self.cluster.note(f"client {waiter}: {node} says {text}")
+    def _trace_reply(self, waiter: Any, node: str, text: str) -> None:
+        self.cluster.add_trace_line(f"client {waiter}: {node} says {text}")
 
     def check(self, cluster: SimulatedCluster) -> None:
         """Do nothing: the test checks the replies by comparing the trace with the expected one."""
@@ -162,22 +164,22 @@ class ScriptedCluster(FaultyCluster):
         self.refusals: set[str] = set()
         super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), CALM)
 
-    def note(self, what: str) -> None:
+    def add_trace_line(self, what: str) -> None:
         self.lines.append(what)
 
     def release(self, kind: str) -> None:
         """Deliver the held messages of one type in their original order, and stop holding that type."""
-        for index, (receiver, deliver, arguments) in enumerate(self.kept_of(kind)):
-            self.after(index + 1, deliver, receiver, *arguments)
+        for index, (receiver, deliver, arguments) in enumerate(self.take_held_messages(kind)):
+            self.call_later(index + 1, deliver, receiver, *arguments)
 
-    def kept_of(self, kind: str) -> list[HeldMessage]:
+    def take_held_messages(self, kind: str) -> list[HeldMessage]:
         """Remove and return the held messages of one type, and stop holding that type."""
-        self.let_pass(kind)
+        self.stop_holding(kind)
         removed_messages = [message for message in self.held if type(message.arguments[0]).__name__ == kind]
         self.held = [message for message in self.held if type(message.arguments[0]).__name__ != kind]
         return removed_messages
 
-    def let_pass(self, kind: str) -> None:
+    def stop_holding(self, kind: str) -> None:
         """Let new messages of one type through, but keep those that are already held back."""
         self.holding = {rule for rule in self.holding if rule[0] != kind}
 
@@ -188,22 +190,22 @@ class ScriptedCluster(FaultyCluster):
         else:
             super().send(sender, receiver, deliver, *arguments)
 
-    def _ask_witness(self, _: str, message: Any) -> None:
+    def _deliver_to_witness(self, _: str, message: Any) -> None:
         """Deliver a message to the witness, and trace each distinct refusal once although every retry repeats it."""
         ignored_before = Counter(self.witness.ignored) if self.witness is not None else Counter()
-        super()._ask_witness(_, message)
+        super()._deliver_to_witness(_, message)
         if self.witness is None or not isinstance(message, Prevote | CompareAndSwap):
             return
         for reason in self.witness.ignored - ignored_before:
             refusal = f"w refuses {message.member.node} in epoch {message.epoch}: {reason}"
             if refusal not in self.refusals:
                 self.refusals.add(refusal)
-                self.note(refusal)
+                self.add_trace_line(refusal)
 
     def forge(self, kind: str, sender: str, receiver: str, epoch: int) -> None:
         """Deliver a forged `Outdated` or `Beacon` message, as an attacker with the sender's key could."""
         member = self.nodes[sender].member
-        register = Register(CLUSTER_ID, epoch, member, members(member), 1)
+        register = Register(CLUSTER_ID, epoch, member, sorted_members(member), 1)
         forged_messages: dict[str, Message] = {
             "Outdated": Outdated(CLUSTER_ID, epoch),
             "Beacon": Beacon(register, 0, GENESIS_HASH, 0, 0, self.now_us),
@@ -220,17 +222,17 @@ class ScriptedCluster(FaultyCluster):
         ]
         for seq, entry in matching_entries:
             request_text = f" {entry.request_id!r}" if entry.request_id else ""
-            self.note(f"{name} logged {type_}{request_text} {tuple(entry.body)} at seq {seq}")
+            self.add_trace_line(f"{name} logged {type_}{request_text} {tuple(entry.body)} at seq {seq}")
         if not matching_entries:
-            self.note(f"{name} logged no {type_}")
+            self.add_trace_line(f"{name} logged no {type_}")
 
-    def show_why(self, name: str) -> None:
+    def show_blocked_reason(self, name: str) -> None:
         """Add a line to the scenario's trace that says why a node is not serving."""
         node = self.nodes[name]
         if node.replica is not None:
-            self.note(f"{name} waits: {node.replica.waits_for(self.clock(name)) or 'for nothing'}")
+            self.add_trace_line(f"{name} waits: {node.replica.blocked_reason(self.clock(name)) or 'for nothing'}")
         else:
-            self.note(f"{name} is down{f': {node.disk.refused}' if node.disk.refused else ''}")
+            self.add_trace_line(f"{name} is down{f': {node.disk.refused}' if node.disk.refused else ''}")
 
 
 def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> str:
@@ -265,7 +267,7 @@ def _heal_and_check(cluster: ScriptedCluster) -> None:
     cluster.holding.clear()
     cluster.held.clear()
     cluster.heal()
-    cluster.run_until(cluster.settled, cluster.hung_us + REST_US, "equal logs after healing")
+    cluster.run_until(cluster.is_settled, cluster.remaining_hang_us + REST_US, "equal logs after healing")
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
     cluster.checker.on_end(cluster.logs(), replicas)
 
@@ -281,14 +283,14 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
     match words:
         case ["run", ms]:
             cluster.run_for(int(ms) * 1_000)
-        case [*command_words, "at", node] if cluster.client.ask(command_words, node):
+        case [*command_words, "at", node] if cluster.client.send_command(command_words, node):
             pass
         case ["await", node, ms]:
-            cluster.run_until(lambda: node in cluster.active(), int(ms) * 1_000, f"{node} serves")
+            cluster.run_until(lambda: node in cluster.serving_primaries(), int(ms) * 1_000, f"{node} serves")
         case ["log", node, type_]:
             cluster.show_log(node, type_)
         case ["why", node]:
-            cluster.show_why(node)
+            cluster.show_blocked_reason(node)
         case ["jump", ms]:
             cluster.jump_clock(int(ms) * 1_000)
         case _:
@@ -310,9 +312,9 @@ def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
         case ["restart", node]:
             cluster.restart(node)
         case ["leave", node]:
-            cluster.leave(node)
+            cluster.start_switchover(node)
         case ["end", node]:
-            cluster.end(node, FOREVER_US)
+            cluster.shut_down(node, FOREVER_US)
         case ["pause", "w", ms]:
             cluster.pause_witness(int(ms) * 1_000)
         case ["pause", node, ms]:
@@ -334,15 +336,15 @@ def _run_disk_command(cluster: ScriptedCluster, words: list[str]) -> bool:
         case ["wipe", node]:
             cluster.wipe(node)
         case ["stall", node, ms]:
-            cluster.stall(node, int(ms) * 1_000)
+            cluster.stall_disk(node, int(ms) * 1_000)
         case ["fail", node]:
             cluster.fail_fsync(node)
         case ["fail", node, ms]:
             cluster.fail_fsync(node, int(ms) * 1_000)
         case ["lie", node, ms]:
-            cluster.lie(node, int(ms) * 1_000)
+            cluster.fake_fsync(node, int(ms) * 1_000)
         case ["damage", node]:
-            cluster.damage(node)
+            cluster.corrupt_disk(node)
         case ["rebuild", node]:
             cluster.rebuild(node)
         case _:
@@ -364,9 +366,9 @@ def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
         case ["release", kind]:
             cluster.release(kind)
         case ["drop", kind]:
-            cluster.kept_of(kind)
+            cluster.take_held_messages(kind)
         case ["pass", kind]:
-            cluster.let_pass(kind)
+            cluster.stop_holding(kind)
         case ["forge", "Outdated" | "Beacon" as kind, sender, "->", receiver, epoch]:
             cluster.forge(kind, sender, receiver, int(epoch))
         case _:

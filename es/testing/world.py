@@ -79,14 +79,14 @@ class SimulatedWorld:
         self.trace: list[str] | None = None
         self.cuts: Counter[tuple[str, str]] = Counter()
         self._events: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
-        self._order = 0
+        self._event_counter = 0
 
     # -- time
 
-    def after(self, delay_us: int, call: Callable[..., None], *arguments: Any) -> None:
+    def call_later(self, delay_us: int, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call(*arguments)` to run after `delay_us`."""
-        self._order += 1
-        heappush(self._events, (self.now_us + delay_us, self._order, call, arguments))
+        self._event_counter += 1
+        heappush(self._events, (self.now_us + delay_us, self._event_counter, call, arguments))
 
     def run_for(self, duration_us: int) -> None:
         """Advance virtual time by `duration_us`, running the events that fall due."""
@@ -112,7 +112,7 @@ class SimulatedWorld:
         clock = self._clocks.get(process) or self._clock_of(process)
         return clock.read(self.now_us)
 
-    def read_us(self, process: str) -> int:
+    def clock_read_at_us(self, process: str) -> int:
         """Return the simulation time at which the process took the reading that `clock` returns."""
         return self.now_us
 
@@ -128,16 +128,16 @@ class SimulatedWorld:
         for clock in clocks:
             clock.jump(by_us)
         clock_name = "wall clock" if name is None else f"{name}'s wall clock"
-        self.note(f"{clock_name} moved by {by_us // 1000} ms")
+        self.add_trace_line(f"{clock_name} moved by {by_us // 1000} ms")
 
-    def note(self, what: str) -> None:
+    def add_trace_line(self, what: str) -> None:
         """Append a line to the trace, if tracing is enabled."""
         if self.trace is not None:
             self.trace.append(f"{self.now_us / 1000:10.3f} {what}")
 
-    def between(self, low: int, high: int) -> int:
+    def random_between(self, low: int, high: int) -> int:
         """Return a seeded random integer from `low` to `high`, inclusive."""
-        return between(self.random, low, high)
+        return random_between(self.random, low, high)
 
     # -- network
 
@@ -153,21 +153,23 @@ class SimulatedWorld:
         low_us, high_us = LINK_US
         delay_us = low_us + int(next_random() * (high_us - low_us + 1))
         if next_random() < faults.slow:
-            delay_us += self.between(1, faults.slow_ms_max) * 1000
-        self._order += 1
-        heappush(self._events, (self.now_us + delay_us, self._order, deliver, (receiver, *arguments)))
+            delay_us += self.random_between(1, faults.slow_ms_max) * 1000
+        self._event_counter += 1
+        heappush(self._events, (self.now_us + delay_us, self._event_counter, deliver, (receiver, *arguments)))
         if next_random() < faults.duplication:
             self.counts["duplicated"] += 1
-            self.after(delay_us + self.between(0, 50_000), deliver, receiver, *arguments)
+            self.call_later(delay_us + self.random_between(0, 50_000), deliver, receiver, *arguments)
 
     def cut(self, links: Sequence[tuple[str, str]], duration_us: int) -> None:
         """Cut the directed (sender, receiver) links for `duration_us`."""
         for link in links:
             self.cuts[link] += 1
-        self.note("cut " + ", ".join(f"{sender} -> {receiver}" for sender, receiver in links).replace(WITNESS, "w"))
-        self.after(duration_us, self.mend, links)
+        self.add_trace_line(
+            "cut " + ", ".join(f"{sender} -> {receiver}" for sender, receiver in links).replace(WITNESS, "w")
+        )
+        self.call_later(duration_us, self.restore_links, links)
 
-    def mend(self, links: Sequence[tuple[str, str]]) -> None:
+    def restore_links(self, links: Sequence[tuple[str, str]]) -> None:
         """Undo one `cut` of each link. A link stays down until all its overlapping cuts are undone."""
         for link in links:
             self.cuts[link] -= 1
@@ -175,6 +177,6 @@ class SimulatedWorld:
                 del self.cuts[link]
 
 
-def between(draw: random.Random, low: int, high: int) -> int:
+def random_between(draw: random.Random, low: int, high: int) -> int:
     """Return a random integer from `low` to `high`, inclusive."""
     return low + int(draw.random() * (high - low + 1))

@@ -67,7 +67,7 @@ class ManagerFrontend(ApplicationFrontend):
         self._primary_role: PrimaryRole | None = None
         self._register_us = self._load_us = 0
         self.metrics = (SubscriptionMetrics(self._hub),)
-        self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
+        self._hub.follow(batch for batch in node.chain.batches_after(node.fold.seq) if batch.last_seq <= node.fed_seq)
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
         """Return the HTTP document `/groups`, the list from which moderators and advertisers choose a group."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from operator import not_
 from typing import Final
 
-from es.name_validation import is_plain
+from es.name_validation import is_filename_safe
 from nodes.keys.principals import NODES, PEOPLE, Kinds, Principal, PrincipalKind, is_person_name
 
 USER, CENSOR, ADVERTISER = "user", "censor", "advertiser"
@@ -21,8 +21,8 @@ BINDER: Final = Principal("binder")
 KINDS: Final[Kinds] = {
     **NODES,
     "binder": PrincipalKind(not_, "binder"),
-    LOCK: PrincipalKind(is_plain, "lock:NAME"),
-    STORE: PrincipalKind(is_plain, "store:NAME"),
+    LOCK: PrincipalKind(is_filename_safe, "lock:NAME"),
+    STORE: PrincipalKind(is_filename_safe, "store:NAME"),
     **PEOPLE,
     **{kind: PrincipalKind(is_person_name, f"{kind}:NAME") for kind in PERSONS},
 }

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 import zmq
 
-from es.file_descriptors import keep_reserve
+from es.file_descriptors import reserve_descriptors
 from nodes.chat import wire
 from nodes.chat.lock_table import WAIT_US
 from nodes.chat.principals import BINDER, KINDS, MANAGER
@@ -66,7 +66,7 @@ class RequestFailed(Exception):
 @contextmanager
 def open_sockets() -> Iterator[Sockets]:
     """Open a ZeroMQ context for as many clients as the process limits allow. Each client uses two to eight sockets."""
-    keep_reserve()
+    reserve_descriptors()
     sockets = context(PERSONS)
     try:
         yield sockets

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
-from es.name_validation import TEXT_CHARS_MAX, is_name, is_plain
+from es.name_validation import TEXT_CHARS_MAX, is_filename_safe, is_name
 from nodes.keys.principals import is_person_name
 from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
 from projections.chat.group_membership import (
@@ -240,14 +240,14 @@ def _are_last_numbers(value: object) -> bool:
 
 
 _NUMBER: Final = (_is_number, "must be a whole number")
-_PLAIN: Final = (_text_that(is_plain), "must be made of letters, digits, '-', '_' and '.'")
+_PLAIN: Final = (_text_that(is_filename_safe), "must be made of letters, digits, '-', '_' and '.'")
 _NAME: Final = (_text_that(is_name), f"must be 1 to {TEXT_CHARS_MAX} printable characters")
 _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "group": _NAME,
     "groups": (_are_groups, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
     "user": (_text_that(is_person_name), "must be a person's name"), "life": _PLAIN,
     "endpoint": _NAME, "http": (_text_that(str.isprintable), "must be an address"),
-    "store": (_text_that(lambda value: value == "" or is_plain(value)), "must be a store's database id"),
+    "store": (_text_that(lambda value: value == "" or is_filename_safe(value)), "must be a store's database id"),
     "text": (_text_that(lambda value: text_fault(value) is None), f"must be 1 to {MESSAGE_CHARS_MAX} characters"),
     "number": _NUMBER, "sent_us": _NUMBER, "after": _NUMBER, "read": _NUMBER, "epoch": _NUMBER,
     "again": (_is_flag, "must be true or false"), "counts": (_is_flag, "must be true or false"),

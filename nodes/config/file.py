@@ -18,7 +18,7 @@ from pathlib import Path
 from stat import S_ISREG
 from typing import Any, NamedTuple
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.config.cluster import (
     PROFILES,
     ROOMS,
@@ -395,7 +395,7 @@ def _dates(value: object) -> dict[str, TermDatesConfig]:
         for key in ("first", "last"):
             if key not in values:
                 raise ConfigError(f"dates.{term}.{key}", "is missing")
-        dates_by_term[composed(term)] = TermDatesConfig(**values)
+        dates_by_term[normalize_nfc(term)] = TermDatesConfig(**values)
     return dates_by_term
 
 

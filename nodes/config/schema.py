@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from es.limits import NAME_CHARS_MAX
-from es.name_validation import ID_MAX, TEXT_CHARS_MAX, composed, is_plain, name_fault
+from es.name_validation import ID_MAX, TEXT_CHARS_MAX, find_name_error, is_filename_safe, normalize_nfc
 from nodes.config.cluster import (
     APPLICATIONS,
     BASE_PORTS,
@@ -50,15 +50,15 @@ def _string(value: object) -> str:
     """Validate a name and normalize its Unicode, so that hand-typed names with accents compare equal."""
     if not isinstance(value, str):
         raise ValueError(f"must be a string of 1 to {TEXT_CHARS_MAX} printable characters")
-    text = composed(value)
-    if fault := name_fault(text):
+    text = normalize_nfc(value)
+    if fault := find_name_error(text):
         raise ValueError(fault)
     return text
 
 
 def _name(value: object) -> str:
     text = _string(value)
-    if not is_plain(text):
+    if not is_filename_safe(text):
         raise ValueError(f"must be made of at most {NAME_CHARS_MAX} letters, digits, '-', '_' and '.'")
     return text
 

@@ -13,7 +13,7 @@ from itertools import groupby
 from typing import Any, Final, NamedTuple
 from unicodedata import category, normalize
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 
 BUILT_IN_DAYS: Final = {
     "en": "monday mon mo,tuesday tues tue tu,wednesday weds wed we,thursday thurs thur thu th,friday fri fr,"
@@ -68,12 +68,12 @@ class LocalizedNames:
             key = " ".join(word for word in split_words(fold(name)) if word not in ("-", "feira"))
             if key and not re.search(r"\d", name):
                 self._exact.setdefault(key, set()).add(number)
-                self._unaccented.setdefault(plain(key), set()).add(number)
+                self._unaccented.setdefault(fold_for_search(key), set()).add(number)
         self.phrases = frozenset(name for name in self._unaccented if " " in name)
 
     def find(self, word: str) -> set[int]:
         """Return the numbers that a folded word may stand for, ignoring accents unless they tell two names apart."""
-        return self._exact.get(word) or self._unaccented.get(plain(word), set())
+        return self._exact.get(word) or self._unaccented.get(fold_for_search(word), set())
 
     def has_exactly(self, word: str) -> bool:
         return word in self._exact
@@ -82,7 +82,7 @@ class LocalizedNames:
         """Like `find`, but also accept the beginning of a name, such as `mierc`, if it fits only one day or month."""
         if (matches := self.find(word)) or len(word) < _PREFIX_MIN:
             return matches
-        prefix = plain(word)
+        prefix = fold_for_search(word)
         matches = {
             number for name, numbers in self._unaccented.items() if name.startswith(prefix) for number in numbers
         }

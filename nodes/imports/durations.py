@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.imports.cells import word_set, words_in
 from nodes.imports.weekdays import TimeParseError
 
@@ -28,7 +28,7 @@ _PLAIN_MINUTES_MIN: Final = 15
 
 def duration_in(cell: str, title: str) -> int:
     """Return the minutes in a cell of the column `title`, or raise `TimeParseError`."""
-    text, minutes = plain(cell), 0.0
+    text, minutes = fold_for_search(cell), 0.0
     if match := _CLOCK.fullmatch(text):
         minutes = 60 * int(match[1]) + int(match[2])
     elif match := _WITH_UNITS.fullmatch(text):
@@ -51,7 +51,7 @@ def is_taken_as_hours(cell: str, title: str) -> bool:
 
 
 def has_unit(cell: str) -> bool:
-    return _WITH_UNITS.fullmatch(plain(cell)) is not None
+    return _WITH_UNITS.fullmatch(fold_for_search(cell)) is not None
 
 
 def _has_word(title: str, words: str) -> bool:

@@ -15,7 +15,7 @@ from itertools import chain, zip_longest
 from operator import or_
 from typing import Final
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.imports.cells import detect_conversion, is_placeholder, means_no, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, by_cells, cell_at, field_for_title
 from nodes.imports.date_parser import is_serial, split_time
@@ -388,7 +388,7 @@ class RowWeeksParser:
 
 def _weeks_in(cell: str) -> Weeks:
     """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `TimeParseError`."""
-    text = _WORDS.sub("", _DASHES.sub("-", plain(cell))).strip()
+    text = _WORDS.sub("", _DASHES.sub("-", fold_for_search(cell))).strip()
     numbers: list[int] = []
     for part in [part.strip() for part in _SEPARATORS.split(text) if part.strip()] or [text]:
         run = _RANGE.fullmatch(part)

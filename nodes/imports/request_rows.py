@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from functools import cache, reduce
 from typing import Final, NamedTuple
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.imports.cells import is_ditto_mark, labels_in, whole_number
 from nodes.imports.columns import (
     BUILDING,
@@ -192,7 +192,7 @@ class RequestRowParser:
         if not any(map(str.isalnum, program)):  # a separator such as `-----`
             self.notes.add("no_program", rows=[row])
             return None
-        if fault := name_fault(program):
+        if fault := find_name_error(program):
             problems.add("bad_name", PROGRAM, fault, rows=[row])
         faculty_id = self.faculty_id(row)
         if faculty_id is None:

@@ -11,7 +11,7 @@ from dataclasses import field as dataclass_field
 from functools import cached_property
 from typing import Final
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.imports.cells import detect_conversion, is_placeholder, labels_in, means_no, whole_number
 from nodes.imports.columns import (
     BUILDING,
@@ -285,7 +285,7 @@ class DetectedTable:
         """Return a row's labels (room features), from columns that list them and from yes/no columns."""
         result = []
         for index in self.column_indexes(LABELS):
-            label, text = self.columns[index].label, composed("".join(row.cells[index : index + 1]))
+            label, text = self.columns[index].label, normalize_nfc("".join(row.cells[index : index + 1]))
             if label is None:
                 result += labels_in(text)
             elif not means_no(text.strip()):

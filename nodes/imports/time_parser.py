@@ -11,7 +11,7 @@ from functools import lru_cache
 from itertools import compress
 from typing import Final
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.imports.calendar_names import BUILT_IN_DAYS, fold
 from nodes.imports.weekdays import FRIDAY, WeekdayParser, languages_of_titles
 from nodes.imports.weekdays import TimeParseError as TimeParseError
@@ -27,7 +27,8 @@ from projections.rooms.domain.meeting_times import (
 )
 
 NAMES: Final = tuple(
-    plain(" ".join(names)) for names in zip(*(days.split(",") for days in BUILT_IN_DAYS.values()), strict=True)
+    fold_for_search(" ".join(names))
+    for names in zip(*(days.split(",") for days in BUILT_IN_DAYS.values()), strict=True)
 )
 """For each weekday, the names that are recognized as column titles without loading CLDR."""
 
@@ -70,7 +71,7 @@ _EARLY: Final = 8 * 60
 
 def are_weekday_initials(letters: str) -> bool:
     """Return whether single-letter column titles are the initials of the weekdays, starting with Monday."""
-    return len(letters) > FRIDAY and any(week.startswith(plain(letters)) for week in _WEEKS)
+    return len(letters) > FRIDAY and any(week.startswith(fold_for_search(letters)) for week in _WEEKS)
 
 
 def are_days(cells: Sequence[str]) -> bool:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.imports.calendar_names import BUILT_IN, Language, all_languages, split_words
 from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.diagnostics import Diagnostic
@@ -120,8 +120,8 @@ class WeekdayParser:
         for word in self._words(text):
             if word == "-" and self._dash_is_separator:
                 until = ""
-            elif plain(word) in _CONJUNCTIONS and word not in self._counts and word not in self._meanings:
-                until = word if plain(word) in _UNTIL else ""
+            elif fold_for_search(word) in _CONJUNCTIONS and word not in self._counts and word not in self._meanings:
+                until = word if fold_for_search(word) in _UNTIL else ""
             else:
                 named_days = self._days(word)
                 if until and days:
@@ -152,7 +152,7 @@ class WeekdayParser:
         """Split a text into words, keeping names of two words such as `thứ hai` together."""
         words: list[str] = []
         for word in split_words(_SECOND_T.sub(r"\1th", text)):
-            if words and self._phrases and plain(f"{words[-1]} {word}") in self._phrases:
+            if words and self._phrases and fold_for_search(f"{words[-1]} {word}") in self._phrases:
                 words[-1] += f" {word}"
             else:
                 words.append(word)
@@ -164,7 +164,7 @@ class WeekdayParser:
         for texts in self._cells:
             for index, text in enumerate(texts):
                 words = self._words(text)
-                counts.update(word for word in words if plain(word) not in _CONJUNCTIONS)
+                counts.update(word for word in words if fold_for_search(word) not in _CONJUNCTIONS)
                 # Where they cannot join anything, these are the Nordic Thursday and the Estonian Monday.
                 if words and words[-1] == "to":
                     counts["to"] += 1

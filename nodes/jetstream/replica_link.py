@@ -19,7 +19,7 @@ from nats.errors import ConnectionClosedError
 from nats.errors import Error as NatsError
 from nats.js.errors import NotFoundError
 
-from es.codec import prev_hash_of, stamp_of
+from es.codec import decode_prev_hash, decode_stamp
 from es.errors import RemoteProtocolError
 from es.external_log.replica import ExternalLogReplica
 from es.replication.clock_reading import ClockReading
@@ -237,8 +237,8 @@ class JetStreamLink:
             self._post((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
-        position, batch_stamp = self._position, stamp_of(frame.batch)
-        is_next = prev_hash_of(frame.batch) == position.hash
+        position, batch_stamp = self._position, decode_stamp(frame.batch)
+        is_next = decode_prev_hash(frame.batch) == position.hash
         if is_next and await self._retry(self._stream.append, frame.batch, position.position):
             self._position = StreamPosition(position.position + 1, batch_stamp.last_seq, batch_stamp.hash)
             return Ack(self._cluster_id, frame.sender_epoch, ENGINE, batch_stamp.last_seq, batch_stamp.hash)
@@ -253,7 +253,7 @@ class JetStreamLink:
         batches, remaining_count = await self._retry(self._stream.read, position.position)
         self._position = position
         if batches:
-            batch_stamp = stamp_of(batches[-1])
+            batch_stamp = decode_stamp(batches[-1])
             self._position = StreamPosition(position.position + len(batches), batch_stamp.last_seq, batch_stamp.hash)
         last_seq = self._position.seq
         return Batches(

@@ -14,7 +14,7 @@ from nats.errors import Error as NatsError
 from nats.js.api import StreamConfig
 from nats.js.errors import APIError, NoStreamResponseError, NotFoundError
 
-from es.codec import GENESIS_HASH, stamp_of
+from es.codec import GENESIS_HASH, decode_stamp
 from es.limits import FETCH_BATCHES_MAX, FETCH_BYTES_MAX
 from nodes.config.cluster import ConfigError
 from nodes.config.jetstream import JetStreamConfig
@@ -168,7 +168,7 @@ class LogStream:
         position, high = START, await self.length()
         while position.position < high:
             middle = (position.position + high + 1) // 2
-            batch_stamp = stamp_of(await self._at(middle) or b"")
+            batch_stamp = decode_stamp(await self._at(middle) or b"")
             if batch_stamp.last_seq <= seq:
                 position = StreamPosition(middle, batch_stamp.last_seq, batch_stamp.hash)
             else:

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from es.log.directory_lock import is_taken
+from es.log.directory_lock import try_lock
 from nodes.keys.file_permissions import owners_of, refuse_untrusted
 from nodes.keys.key_file import KeysError, give_to_owner_of, make_directory
 
@@ -30,7 +30,7 @@ def changing(directory: Path, within_s: float = LOCK_WITHIN_S) -> Iterator[None]
     descriptor = os.open(directory / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
     try:
         give_to_owner_of(directory, descriptor)
-        if not is_taken(descriptor, within_s):
+        if not try_lock(descriptor, within_s):
             holder = os.pread(descriptor, 32, 0).decode(errors="replace").strip() or "unknown"
             raise KeysError(f"the keys in {directory} are being changed by process {holder}: try again when it is done")
         with suppress(OSError):  # the lock is held even if the disk is too full to record the pid

@@ -12,7 +12,7 @@ from operator import not_
 from typing import Final, NamedTuple, TypeAlias
 
 from es.limits import NAME_CHARS_MAX
-from es.name_validation import is_name, is_plain
+from es.name_validation import is_filename_safe, is_name
 
 _NAME_BYTES_MAX: Final = 200
 """Maximum encoded length of a name, which becomes part of a file name."""
@@ -40,12 +40,15 @@ class PrincipalKind(NamedTuple):
 
 Kinds: TypeAlias = Mapping[str, PrincipalKind]
 
-NODES: Final[Kinds] = {"server": PrincipalKind(is_plain, "server:NAME"), "witness": PrincipalKind(not_, "witness")}
+NODES: Final[Kinds] = {
+    "server": PrincipalKind(is_filename_safe, "server:NAME"),
+    "witness": PrincipalKind(not_, "witness"),
+}
 """The kinds of process that take part in replication."""
 
 PEOPLE: Final[Kinds] = {
-    "operator": PrincipalKind(is_plain, "operator:NAME"),
-    "auditor": PrincipalKind(is_plain, "auditor:NAME"),
+    "operator": PrincipalKind(is_filename_safe, "operator:NAME"),
+    "auditor": PrincipalKind(is_filename_safe, "auditor:NAME"),
 }
 """The kinds of user who run commands."""
 
@@ -92,5 +95,5 @@ def _is_any_name(name: str) -> bool:
     Names can be hierarchical: `3/17` is a member of `3`, and `3/*` means all its members.
     """
     return not name or is_person_name(name) or (
-        len(name) <= NAME_CHARS_MAX and all(part == "*" or is_plain(part) for part in name.split("/"))
+        len(name) <= NAME_CHARS_MAX and all(part == "*" or is_filename_safe(part) for part in name.split("/"))
     )  # fmt: skip

@@ -21,8 +21,14 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import ENGINE, Member, Register, unpack_register
-from es.replication.messages import members as in_sync
-from es.replication.witness import KnownRegisters, known_by, may_have_changed, newest_known, seeded
+from es.replication.messages import sorted_members as in_sync
+from es.replication.witness import (
+    KnownRegisters,
+    members_to_consult,
+    newest_known_register,
+    read_known_registers,
+    rebuild_register,
+)
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.process.logs import READING, logger
 from nodes.replication import witness_state_file
@@ -253,7 +259,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             stored_register = _stored_register(config, path)
         except LogDamaged:
             stored_register = None
-        newest = newest_known(local_knowledge.values())
+        newest = newest_known_register(local_knowledge.values())
         if stored_register is not None and (
             newest is None or stored_register.epoch > newest.epoch or stored_register == newest
         ):
@@ -263,7 +269,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             raise RegisterMissing(
                 "cannot determine the last primary: no server on this machine has the witness's membership record"
             )
-        for member in may_have_changed(local_knowledge.values()) - local_knowledge.keys():
+        for member in members_to_consult(local_knowledge.values()) - local_knowledge.keys():
             raise RegisterMissing(
                 f"the last primary may be known only by server {member.node} as of epoch {newest.epoch}: copy its "
                 f"data directory (incarnation {member.incarnation}) to this machine"
@@ -292,7 +298,7 @@ def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Mem
     except LogMissing:
         return
     try:
-        identity, log_knowledge = log.identity, known_by(log)
+        identity, log_knowledge = log.identity, read_known_registers(log)
     finally:
         log.close()
     _check_owner(config, server, identity)
@@ -311,7 +317,7 @@ def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
 
 def _seeded(registers: Collection[Register]) -> Register:
     try:
-        return seeded(registers)
+        return rebuild_register(registers)
     except ValueError as error:
         raise RegistersDiffer(f"{error}: keep every data directory as it is, and compare the logs") from None
 

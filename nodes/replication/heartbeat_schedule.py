@@ -48,8 +48,8 @@ class HeartbeatSchedule:
         if now.boot_us < self.next_us:
             return []
         replica = self._replica
-        self.next_us = now.next_beat_us(self._interval_us if replica.active else self._passive_us)
-        if replica.active and not replica.speaks(now):
+        self.next_us = now.next_multiple_us(self._interval_us if replica.active else self._passive_us)
+        if replica.active and not replica.may_send_heartbeats(now):
             return []  # R9: while its disk hangs, an active server must appear dead
         heartbeat = self._beat(now)
         frames = [encode_node_beat(heartbeat)]
@@ -63,7 +63,7 @@ class HeartbeatSchedule:
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"
         in_sync = tuple(member.node for member in register.in_sync) if register is not None else ()
-        seq, waiting_reason = node.chain.head.seq, replica.waits_for(now)
+        seq, waiting_reason = node.chain.head.seq, replica.blocked_reason(now)
         waits_for = None if waiting_reason is None else waiting_reason[:TEXT_CHARS_MAX]
         return ServerHeartbeat(
             node=self._name,

@@ -91,7 +91,7 @@ class ReplicaMetrics(Collector):
         if change.after in _STABLE_ROLES:
             self._role_changed_us = now.wall_us
         self._serving_since_us = None
-        promotion = self._replica.promotion
+        promotion = self._replica.last_promotion_attempt
         if change.after is not Role.LEADING or promotion.cause not in FAILOVER_KINDS:
             return
         self._failovers[promotion.cause] += 1
@@ -103,7 +103,7 @@ class ReplicaMetrics(Collector):
     def on_turn(self, now: ClockReading) -> None:
         """Stop exporting old failovers, and note when the replay at startup has applied all committed events."""
         self.recent_failovers.expire(now)
-        if self._replayed_us is None and not self._replica.node.lagging:
+        if self._replayed_us is None and not self._replica.node.has_unapplied_commits:
             self._replayed_us = now.boot_us - self._replica.started_us
 
     # -- collecting
@@ -141,11 +141,11 @@ class ReplicaMetrics(Collector):
                 "Log time minus this server's wall clock; absent while there is no primary.",
                 skew_us / 1e6,
             )
-        if replica.has_engine is not None:
+        if replica.is_engine_responding is not None:
             yield self._gauge(
                 "rsm_engine_up",
                 "1 while NATS responds. Exported instead of rsm_in_sync if NATS holds the log.",
-                replica.has_engine,
+                replica.is_engine_responding,
             )
             return
         in_sync = len(register.in_sync) if register is not None else 0
@@ -162,7 +162,7 @@ class ReplicaMetrics(Collector):
         )
         lag_us = self._replica.lag_us(read_clock())
         yield self._gauge("rsm_replication_lag_seconds", "Time spent behind the primary so far.", lag_us / 1e6)
-        waiting_us = self._replica.uncommitted_us(read_clock())
+        waiting_us = self._replica.commit_wait_us(read_clock())
         yield self._gauge(
             "rsm_commit_waiting_seconds",
             "How long the primary's oldest uncommitted batch has waited; 0 if there is none.",

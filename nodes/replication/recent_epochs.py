@@ -24,7 +24,7 @@ class RecentEpochs:
                 continue
             self._epoch = batch.epoch
             first = batch.entries[0]
-            event = events.read(first) if first.application == events.APPLICATION else None
+            event = events.decode_event(first) if first.application == events.APPLICATION else None
             if isinstance(event, events.EpochStarted):
                 entry = {"epoch": batch.epoch, "seq": batch.first_seq, "ts_us": batch.ts_us, **event._asdict()}
                 self.status = (*self.status, entry)[-EPOCHS_MAX:]

@@ -46,13 +46,13 @@ class RecentFailovers:
             if batch.epoch == self._epoch:
                 continue
             self._epoch, first = batch.epoch, batch.entries[0]
-            started = events.read(first) if first.application == events.APPLICATION else None
+            started = events.decode_event(first) if first.application == events.APPLICATION else None
             if not isinstance(started, events.EpochStarted) or started.cause != "failover":
                 continue
             promote_us = started.promote_ms * 1_000
             if replica.leading is not None and batch.epoch == replica.node.epoch:
                 # The logged time ends when this batch was sealed, but clients also waited for its commit.
-                promote_us = now.boot_us - replica.promotion.began_us
+                promote_us = now.boot_us - replica.last_promotion_attempt.began_us
             failover = _Failover(batch.epoch, started.primary, batch.ts_us, started.silence_ms * 1_000, promote_us)
             self._failovers = (*self._failovers, failover)[-FAILOVERS_MAX:]
 

@@ -205,7 +205,7 @@ class Server:
             self._carry_out(self.replica.step(message, sender, now), now)
 
     def _on_written(self, now: ClockReading) -> None:
-        self._carry_out(self.replica.persisted(self._writer.finished(), now), now)
+        self._carry_out(self.replica.on_persisted(self._writer.finished(), now), now)
 
     # -- effects
 

@@ -64,7 +64,7 @@ class ServerStatus:
             "in_sync": [member.node for member in register.in_sync] if register is not None else [],
             "primary": register.primary.node if register is not None else None,
             "lag": replica.lag_events,
-            "waits_for": replica.waits_for(read_clock()),
+            "waits_for": replica.blocked_reason(read_clock()),
             "clock_skew_s": None if skew_us is None else round(skew_us / 1e6, 3),
             "signed": self._checkpoints.signed_seq,
             "state_digest": self._digests.status,
@@ -81,7 +81,7 @@ class ServerStatus:
 
     def is_ready(self) -> bool:
         """Return whether this server is the active primary or an in-sync backup that could take over."""
-        if self._replica.has_engine is False:
+        if self._replica.is_engine_responding is False:
             return False
         return self._replica.active or self._replica.is_in_sync(read_clock())
 

@@ -24,16 +24,16 @@ class ProgressLogger:
     def on_turn(self, now: ClockReading) -> None:
         """Log what the server is waiting for and, while it is behind, how much of the log it has applied."""
         replica, node = self._replica, self._replica.node
-        if not self._is_ready and not node.lagging:
+        if not self._is_ready and not node.has_unapplied_commits:
             self._is_ready = True
             notify(READY=1)
         if now.boot_us < self._next_us:
             return
         self._next_us = now.boot_us + EVERY_US
-        reason = replica.waits_for(now)
+        reason = replica.blocked_reason(now)
         notify(STATUS=reason or f"follows epoch {node.epoch}")
         if reason is not None:
             logger().warning("waiting", why=reason, epoch=node.epoch)
-        if node.fold.seq > self._logged_seq and (node.lagging or replica.lag_us(now) >= EVERY_US):
+        if node.fold.seq > self._logged_seq and (node.has_unapplied_commits or replica.lag_us(now) >= EVERY_US):
             self._logged_seq = node.fold.seq
             logger().info(READING, seq=node.fold.seq, head=node.chain.head.seq)

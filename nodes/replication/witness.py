@@ -159,7 +159,7 @@ class WitnessProcess(Collector):
         register, bootstrap = self.core.register, self.core.bootstrap
         waiting = None
         if register is None and bootstrap is not None:
-            waiting = {"missing": bootstrap.missing, "registered": sorted(bootstrap.registered)}
+            waiting = {"missing": bootstrap.missing_servers, "registered": sorted(bootstrap.registered)}
         return {
             "kind": "witness",
             "pid": os.getpid(),

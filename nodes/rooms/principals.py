@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.name_validation import ID_MAX, is_plain
+from es.name_validation import ID_MAX, is_filename_safe
 from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
@@ -58,6 +58,6 @@ KINDS: Final[Kinds] = {
     **NODES,
     "faculty": PrincipalKind(_is_id, "faculty:ID"),
     "program": PrincipalKind(_is_program, "program:FACULTY/ID or program:FACULTY/*"),
-    "web": PrincipalKind(is_plain, "web:SERVER"),
+    "web": PrincipalKind(is_filename_safe, "web:SERVER"),
     **PEOPLE,
 }

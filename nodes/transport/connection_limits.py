@@ -15,7 +15,7 @@ from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from es.errors import EsError
-from es.file_descriptors import RESERVED, keep_reserve
+from es.file_descriptors import RESERVED, reserve_descriptors
 from nodes.process.logs import logger
 from nodes.transport import authorization
 from nodes.transport.sockets import HANDSHAKE_IVL_MS
@@ -71,7 +71,7 @@ def connection_limits(*listener_names: str, principals: int = 1) -> Mapping[str,
 
     Raises TooFewDescriptors.
     """
-    return limits_within(keep_reserve(), listener_names, principals)
+    return limits_within(reserve_descriptors(), listener_names, principals)
 
 
 def limits_within(

@@ -11,7 +11,7 @@ import socket as tcp
 import struct
 from typing import Final
 
-from es.file_descriptors import with_reserve
+from es.file_descriptors import call_with_spare_descriptors
 
 UNKNOWN_ADDRESS: Final = "?"
 """Placeholder address for a peer that disconnected before its address was looked up."""
@@ -66,7 +66,7 @@ def received_bytes(fd: int) -> int | None:
 def shut(fd: int, address: str) -> bool:
     """Shut down the connection if its peer is `address`, and return whether it did. libzmq closes the descriptor."""
     try:
-        with tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, with_reserve(lambda: os.dup(fd))) as peer:
+        with tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, call_with_spare_descriptors(lambda: os.dup(fd))) as peer:
             if _peer_of(peer) != address:
                 return False
             peer.shutdown(tcp.SHUT_RDWR)

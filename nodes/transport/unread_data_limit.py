@@ -23,7 +23,7 @@ from typing import Final, NamedTuple, Protocol
 
 import zmq
 
-from es.file_descriptors import with_reserve
+from es.file_descriptors import call_with_spare_descriptors
 from nodes.transport import tcp_inspection
 from nodes.transport.sockets import Socket, bound_endpoint
 
@@ -167,7 +167,7 @@ def _disconnect(fd: int, port: _MonitoredPort) -> None:
 
 def _descriptors() -> Iterable[int]:
     try:
-        return map(int, with_reserve(lambda: os.listdir(_DESCRIPTORS)))
+        return map(int, call_with_spare_descriptors(lambda: os.listdir(_DESCRIPTORS)))
     except OSError:  # out of descriptors; retry at the next check
         return ()
 

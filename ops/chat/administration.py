@@ -10,7 +10,7 @@ from typing import BinaryIO, Final
 
 import click
 
-from es.name_validation import composed, plain
+from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import KINDS, MANAGER, PERSONS, USER
 from nodes.chat.rpc_client import RequestFailed, calling
 from nodes.chat.wire import ShowGroup, ShowUser
@@ -66,13 +66,14 @@ def require_person(location: ChatLocation, principal: Principal) -> None:
     people = people_of(location)
     if principal in people or (principal.kind == USER and run(_is_member(location, principal.name))):
         return
-    normalized_name, names = plain(principal.name), list(dict.fromkeys(plain(other.name) for other in people))
+    normalized_name = fold_for_search(principal.name)
+    names = list(dict.fromkeys(fold_for_search(other.name) for other in people))
     close = get_close_matches(normalized_name, names, SIMILAR_MAX, cutoff=0.75) + [
         name for name in names if normalized_name in name
     ]
     similar = [
         other.name if other.kind == principal.kind else f"{other.name} ({other.kind})"
-        for name in list(dict.fromkeys(close))[:SIMILAR_MAX] for other in people if plain(other.name) == name
+        for name in list(dict.fromkeys(close))[:SIMILAR_MAX] for other in people if fold_for_search(other.name) == name
     ]  # fmt: skip
     hint = f"similar names: {', '.join(similar)}" if similar else "run `aulario chat person list` to see everyone"
     raise CommandExit(
@@ -111,7 +112,7 @@ def add_group(name: str, directory: Path) -> None:
     Example:
       aulario chat group add "Club de ajedrez" --dir campus
     """
-    ask_manager(place_of(directory), CreateGroup(composed(name)))
+    ask_manager(place_of(directory), CreateGroup(normalize_nfc(name)))
 
 
 @group.command("remove")

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 import click
 
 from es.limits import NAME_CHARS_MAX
-from es.name_validation import composed, plain
+from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import MANAGER
 from nodes.chat.rpc_client import RequestFailed, Said, calling
 from nodes.keys.principals import is_person_name
@@ -23,7 +23,7 @@ Found = TypeVar("Found")
 
 def person_name(text: str) -> str:
     """Validate and normalize a person's name. Raises click.BadParameter."""
-    name = composed(text)
+    name = normalize_nfc(text)
     if is_person_name(name):
         return name
     raise click.BadParameter(
@@ -60,12 +60,14 @@ def named(typed_name: str, names: Sequence[str]) -> str:
 
     A unique prefix or substring is enough. Raises RequestFailed if no group or several groups match.
     """
-    normalized_name = plain(typed_name.strip())
+    normalized_name = fold_for_search(typed_name.strip())
     if typed_name in names:
         return typed_name
-    equal = [name for name in names if plain(name) == normalized_name]
-    prefixed = [name for name in names if normalized_name and plain(name).startswith(normalized_name)]
-    matches = equal or prefixed or [name for name in names if normalized_name and normalized_name in plain(name)]
+    equal = [name for name in names if fold_for_search(name) == normalized_name]
+    prefixed = [name for name in names if normalized_name and fold_for_search(name).startswith(normalized_name)]
+    matches = (
+        equal or prefixed or [name for name in names if normalized_name and normalized_name in fold_for_search(name)]
+    )
     if len(matches) == 1:
         return matches[0]
     if matches:

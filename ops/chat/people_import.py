@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
-from es.name_validation import composed, plain
+from es.name_validation import fold_for_search, normalize_nfc
 from nodes.config.text_encoding import decoded
 from nodes.imports.cells import is_placeholder, labels_in
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
@@ -133,7 +133,7 @@ def _person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
                 columns[_field_of(title)].append(column)
         _check_name_columns(rows[header].cells, columns)
     for row in rows if header is None else rows[header + 1 :]:
-        cells = defaultdict(str, enumerate(composed(" ".join(cell.split())) for cell in row.cells))
+        cells = defaultdict(str, enumerate(normalize_nfc(" ".join(cell.split())) for cell in row.cells))
         values = {field: [cells[column] for column in columns[field]] for field in _TITLES}
         if name := _full_name(values):
             groups = [group for cell in values[_GROUP] for group in labels_in(cell)]
@@ -142,7 +142,7 @@ def _person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
 
 
 def _field_of(title: str) -> int | None:
-    return _FIELD_OF.get(_NOT_IN_TITLES.sub("", plain(title)))
+    return _FIELD_OF.get(_NOT_IN_TITLES.sub("", fold_for_search(title)))
 
 
 def _header_index(rows: Sequence[Row]) -> int | None:

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import click
 
 from es.codec import GENESIS_HASH, Batch, BatchBuilder
-from es.log.signed_checkpoint import Checkpoint, contradiction
+from es.log.signed_checkpoint import Checkpoint, find_contradiction
 from es.replication import events
 from es.replication.messages import ENGINE
 from nodes.config.cluster import ClusterConfig, ConfigError
@@ -192,7 +192,7 @@ def _end_of(data: Path, signed_checkpoints: Iterable[Checkpoint]) -> LogEnd:
     with opened(data) as log:
         head_seq = log.head().seq
         matching = (
-            item.seq for item in signed_checkpoints if item.seq <= head_seq and contradiction(log, item) is None
+            item.seq for item in signed_checkpoints if item.seq <= head_seq and find_contradiction(log, item) is None
         )
         last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
         return LogEnd(0, 0) if last is None else LogEnd(last.epoch, last.last_seq)
@@ -273,7 +273,7 @@ def first_batch(config: ClusterConfig) -> Batch:
     """
     batch = BatchBuilder(1, 1, GENESIS_HASH, time.time_ns() // 1_000)
     in_sync = (config.preferred, ENGINE.node)
-    batch.add(events.APPLICATION, events.record(events.EpochStarted(config.preferred, in_sync, "start", 0, 0)))
+    batch.add(events.APPLICATION, events.encode_event(events.EpochStarted(config.preferred, in_sync, "start", 0, 0)))
     return batch.seal()
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from es.log.directory_lock import holder_of
+from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_management import allow_key, revoke_keys
@@ -46,7 +46,7 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     if not local_servers:
         raise CommandExit(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
     for server in local_servers:
-        if (pid := holder_of(server.data)) is not None:
+        if (pid := lock_holder_pid(server.data)) is not None:
             raise CommandExit(f"server {server.name} is running as process {pid}; stop all servers first", REFUSED)
     machine = next((machine for machine in machines_of(config) if machine.has_witness), None)
     if machine is None:

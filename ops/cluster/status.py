@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import click
 
-from es.log.directory_lock import holder_of
+from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from ops.cluster.digest_status import agreement, digest_lines
@@ -184,7 +184,7 @@ def _lock_holder(process: dict[str, Any]) -> int | None:
 
     Other commands that take the lock, such as log verification, are ignored.
     """
-    pid = holder_of(Path(process["data"]))
+    pid = lock_holder_pid(Path(process["data"]))
     with suppress(OSError):
         arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
         name = label(process)

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import click
 
-from es.log.directory_lock import holder_of
+from es.log.directory_lock import lock_holder_pid
 from ops.cluster.status_polling import in_sync, observe
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
@@ -49,7 +49,7 @@ def switchover(directory: Path, config_file: Path | None) -> None:
         )
     if len(in_sync(cluster_status, primary)) < 2:
         raise CommandExit(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
-    pid = holder_of(config.server(name).data)
+    pid = lock_holder_pid(config.server(name).data)
     if pid is None:
         raise CommandExit(
             f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED

@@ -23,8 +23,8 @@ from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any
 
-from es.durable_files import naming
-from es.log.directory_lock import is_free, is_taken
+from es.durable_files import attach_path_to_errors
+from es.log.directory_lock import is_unlocked, try_lock
 from nodes.config.cluster import (
     ASYNC,
     BOTH,
@@ -87,7 +87,7 @@ def running_config(directory: Path) -> ClusterConfig | None:
     The lock is checked as well as the file, because a killed `up` leaves the file behind.
     """
     path = running_config_path(directory)
-    if not _exists(path) or is_free(run_directory(directory)):
+    if not _exists(path) or is_unlocked(run_directory(directory)):
         return None
     return load(path, {}, {}, root=directory, names=faculty_names())  # already includes the environment
 
@@ -200,7 +200,7 @@ def alone_in(directory: Path) -> Iterator[None]:
     """
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        if not is_taken(descriptor, ALONE_WITHIN_S):
+        if not try_lock(descriptor, ALONE_WITHIN_S):
             raise ConfigError("", f"another command is creating a cluster in {directory}: try again when it is done")
         yield
     finally:
@@ -280,7 +280,7 @@ def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> C
 def write_whole(path: Path, text: str, mode: int = 0o666) -> None:
     """Replace a file atomically. On failure, keep the old file and raise an OSError with its name."""
     partial = path.with_suffix(f".{os.getpid()}.part")
-    with naming(path):
+    with attach_path_to_errors(path):
         try:
             partial.touch(mode)
             partial.write_text(text, encoding="utf-8")

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from es.replication import events as kernel
-from es.testing.checker import stale
+from es.testing.checker import find_stale_requests
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.status_polling import observe
@@ -86,7 +86,7 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
             for entry in batch.entries:
                 event_counts[entry.type] += 1
                 if entry.application == kernel.APPLICATION:
-                    event = kernel.read(entry)
+                    event = kernel.decode_event(entry)
                     if isinstance(event, kernel.EpochStarted):
                         epochs.append(event)
         violations = broken_rules(log, chain.from_iterable(journal.accepted for journal in journals))
@@ -98,7 +98,7 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
         lost=violation_counts["receipt"],
         duplicates=violation_counts["double-grant"] + violation_counts["one-outcome"],
         unknown=sum(load.in_flight for load in loads),
-        stale_results=len(stale(chain.from_iterable(journal.spans for journal in journals))),
+        stale_results=len(find_stale_requests(chain.from_iterable(journal.spans for journal in journals))),
         contradictions=[message for journal in journals for message in journal.contradictions],
         violations=[f"seq {seq}: {rule}: {message}" for seq, rule, message in violations],
         logs_equal=logs_equal,

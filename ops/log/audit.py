@@ -241,7 +241,7 @@ def _audit_log(log: LmdbLog, client_results: Iterable[Seen], commit_seq: int | N
     def batches() -> Iterator[Batch]:
         for batch in committed(log, commit_seq=commit_seq):
             for checker in checkers:
-                violations.extend(checker.broken_by(batch))
+                violations.extend(checker.check_batch(batch))
             yield batch
 
     rooms = audit_rooms(batches(), client_results)

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from es.log.base import EventLog
-from es.log.lmdb_log import damage_in
+from es.log.lmdb_log import log_damaged_error
 from ops.terminal.exit_codes import REFUSED, CommandExit
 
 LOG: Final = "log"
@@ -78,4 +78,6 @@ def check_marker(data_dir: Path, log: EventLog) -> None:
     marker = read_marker(backup)
     batch_stamp = log.stamp_at(marker.seq)
     if marker.hash != ("" if batch_stamp is None else batch_stamp.hash.hex()):
-        raise damage_in(data_dir, f"the event at seq {marker.seq} is missing, or is not the one that was backed up")
+        raise log_damaged_error(
+            data_dir, f"the event at seq {marker.seq} is missing, or is not the one that was backed up"
+        )

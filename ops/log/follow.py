@@ -82,7 +82,7 @@ class LogTailer:
         """
         file, written_ns = _file_in(self._data_dir)
         if self._log is not None:  # even if its file was removed
-            version = written_ns, self._log.newest_write(), self.known_committed
+            version = written_ns, self._log.last_transaction_id(), self.known_committed
             if version != self._read:
                 yield from self._unread(self._log)
                 self._read = version

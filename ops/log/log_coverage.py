@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from es.log.directory_lock import holder_of
+from es.log.directory_lock import lock_holder_pid
 from ops.log.backup_directory import backup_containing, read_backup_time
 from ops.log.log_point import TimePoint
 from ops.log.reader import end_of_reading, opened
@@ -39,7 +39,7 @@ def coverage_warning(
             return None
     if is_in_future(point):
         return "that time is in the future, so later changes are missing"
-    if any(holder_of(path) is not None for path in (data_dir, *replicas)):
+    if any(lock_holder_pid(path) is not None for path in (data_dir, *replicas)):
         return None
     if backup_containing(data_dir) is None:
         return "the log ends before that time and no server is running on it; if it is a copy, it lacks later changes"

@@ -114,7 +114,7 @@ def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: L
         end_seq = end_of_reading(log, held, at)
         with suppress(SnapshotUnusable):
             snapshot = SnapshotFiles(data_dir, ()).read(projection)
-            if snapshot.seq <= end_seq and snapshot.is_of(log):
+            if snapshot.seq <= end_seq and snapshot.belongs_to(log):
                 restore(projection, snapshot)
         for batch in batches_until(log, projection.seq + 1, end_seq):
             projection.apply(batch)

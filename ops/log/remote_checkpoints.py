@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
-from es.log.signed_checkpoint import contradiction
+from es.log.signed_checkpoint import find_contradiction
 from nodes.config.cluster import ClusterConfig
 from ops.log.checkpoint_evidence import evidence
 from ops.log.reader import opened
@@ -45,7 +45,7 @@ def compare_checkpoints(data: Path, config: ClusterConfig, servers: list[str]) -
                 continue
             comparison = comparisons[checkpoint.node]._replace(signed_seq=checkpoint.seq)
             is_in_log = checkpoint.seq <= log.head().seq
-            problem = contradiction(log, checkpoint)
+            problem = find_contradiction(log, checkpoint)
             if problem is None and is_in_log:
                 comparison = comparison._replace(equal_to_seq=checkpoint.seq)
             elif problem is not None and checkpoint.seq <= log.commit_seq():

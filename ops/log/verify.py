@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from es.log.base import EventLog, NodeIdentity
-from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, contradiction
-from es.log.snapshot import SnapshotUnusable, is_replayed
+from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, find_contradiction
+from es.log.snapshot import SnapshotUnusable, matches_replay
 from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
@@ -102,7 +102,7 @@ def _wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterat
     for projection in projections_of(config):
         with suppress(SnapshotUnusable):
             snapshot = files.read(projection)
-            if snapshot.is_of(log) and not is_replayed(snapshot, projection, log):
+            if snapshot.belongs_to(log) and not matches_replay(snapshot, projection, log):
                 path = files.path(projection)
                 yield f"{path} does not match the log at seq {snapshot.seq}: delete it, and restart the server"
 
@@ -194,7 +194,7 @@ def _contradictions(
     identity, head_seq = log.identity, log.head().seq
     mismatch_message, truncation_message = "", ""
     for signed_checkpoint in genuine_checkpoints:
-        problem = _missing(log, signed_checkpoint.checkpoint) or contradiction(log, signed_checkpoint.checkpoint)
+        problem = _missing(log, signed_checkpoint.checkpoint) or find_contradiction(log, signed_checkpoint.checkpoint)
         if problem is None:
             continue
         message = f"{problem} ({_places(genuine_checkpoints, signed_checkpoint)})"
@@ -218,7 +218,7 @@ def _altered(
     for signed_checkpoint in genuine_checkpoints:
         if (
             intact_seq < signed_checkpoint.checkpoint.seq <= head_seq
-            and contradiction(log, signed_checkpoint.checkpoint) is not None
+            and find_contradiction(log, signed_checkpoint.checkpoint) is not None
         ):
             return intact_seq + 1, signed_checkpoint.checkpoint.seq
     return None
@@ -251,7 +251,10 @@ def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
 def _matching_seqs(log: EventLog, genuine_checkpoints: CheckpointLocations) -> Iterator[int]:
     head_seq = log.head().seq
     for signed_checkpoint in genuine_checkpoints:
-        if signed_checkpoint.checkpoint.seq <= head_seq and contradiction(log, signed_checkpoint.checkpoint) is None:
+        if (
+            signed_checkpoint.checkpoint.seq <= head_seq
+            and find_contradiction(log, signed_checkpoint.checkpoint) is None
+        ):
             yield signed_checkpoint.checkpoint.seq
 
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import click
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
 from ops.log.most_recent_log import from_longest_log
@@ -102,7 +102,7 @@ def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None
     for row in rows:
         transaction_id, names = history.transaction_id(row), names_of_row(history, row)
         has_id = transaction_id == text or (may_be_abbreviated(text) and transaction_id.startswith(text.lower()))
-        has_name = plain(text) in map(plain, names)
+        has_name = fold_for_search(text) in map(fold_for_search, names)
         owner, parameters = history.asker_of(row).faculty_id, history.wish_of(row)
         if (has_id or has_name) and faculty_id in (None, owner):
             hours = ", ".join(hour_texts((parameters.fit or ANY).hours))

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.services.placement_fields import filled, placement_fields
@@ -127,9 +127,11 @@ def _find(history: RequestHistory, search_text: str, today: date) -> Explanation
         lifecycles = [
             lifecycle
             for lifecycle in requests.search(program=search_text, limit=history.seq, today=today)
-            if plain(search_text) in (plain(lifecycle.program), plain(lifecycle.asked_as or ""))
+            if fold_for_search(search_text)
+            in (fold_for_search(lifecycle.program), fold_for_search(lifecycle.asked_as or ""))
             or is_listed_under(
-                plain(search_text), [plain(name) for name in (lifecycle.fit.also if lifecycle.fit else ())]
+                fold_for_search(search_text),
+                [fold_for_search(name) for name in (lifecycle.fit.also if lifecycle.fit else ())],
             )
         ]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
@@ -138,7 +140,7 @@ def _find(history: RequestHistory, search_text: str, today: date) -> Explanation
         )
         lifecycles = lifecycles or [
             lifecycle for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
-            if any(plain(search_text) in plain(text) for text in lifecycle.details.values())
+            if any(fold_for_search(search_text) in fold_for_search(text) for text in lifecycle.details.values())
         ]  # fmt: skip
         if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {search_text!r}", USAGE)
@@ -225,7 +227,7 @@ def _room(history: RequestHistory, name: str) -> str | None:
     terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
     ids += [(former_id, term.catalog.ids[position]) for term in terms for former_id, position in term.former.items()]
-    return next((room for known_id, room in ids if plain(known_id) == plain(name)), None)
+    return next((room for known_id, room in ids if fold_for_search(known_id) == fold_for_search(name)), None)
 
 
 def _explained(

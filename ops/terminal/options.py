@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 import click
 from click.core import ParameterSource
 
-from es.name_validation import TEXT_CHARS_MAX, composed, name_fault
+from es.name_validation import TEXT_CHARS_MAX, find_name_error, normalize_nfc
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
 from ops.config.directory import config_in_force
@@ -51,7 +51,7 @@ class _NameType(click.types.StringParamType):
     """A name parameter that normalizes Unicode accents, because some keyboards and file systems decompose them."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        return composed(super().convert(value, param, ctx))
+        return normalize_nfc(super().convert(value, param, ctx))
 
 
 NAME = _NameType()
@@ -238,6 +238,6 @@ def commands_if_not_reached(cluster_option: str) -> tuple[str, ...]:
 
 def require_name(argument: str, text: str) -> None:
     """Raise click.UsageError if `text` is not a valid name."""
-    if fault := name_fault(text):
+    if fault := find_name_error(text):
         description = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} characters"
         raise click.UsageError(f"{argument} {fault}, not {description}")

@@ -28,7 +28,7 @@ from typing import Any, Final, NamedTuple
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.chat.principals import KINDS as MESSENGER_KINDS
 from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError
@@ -206,7 +206,7 @@ class UserSessions:
 
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed = self._configured_people.get(composed(name), ())
+        listed = self._configured_people.get(normalize_nfc(name), ())
         available = self.local_principals()
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
             available += tuple(owner for owner in listed if owner.kind in ROLES and self._allowed_key(owner))
@@ -298,7 +298,7 @@ class UserSessions:
 def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
     for name, identities in people.items():
         try:
-            yield composed(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
+            yield normalize_nfc(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
         except ValueError as error:
             raise ConfigError(f"web.people.{name}", str(error)) from None
 

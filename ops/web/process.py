@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 import uvicorn
 
-from es.durable_files import naming
+from es.durable_files import attach_path_to_errors
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from ops.cluster.launcher import interrupt_on_signals
@@ -63,7 +63,7 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     """
     path.unlink(missing_ok=True)  # it must be stale, because this process holds the TCP port
     listener = socket.socket(socket.AF_UNIX)
-    with naming(path):
+    with attach_path_to_errors(path):
         listener.bind(str(path))
     path.chmod(0o660)
     try:

@@ -16,7 +16,7 @@ def check_registry(batches: Iterable[Batch]) -> Iterator[BrokenRule]:
     """Yield every invariant violation in a committed log. `batches` must start at the first event."""
     checker = MembershipChecker()
     for batch in batches:
-        yield from checker.broken_by(batch)
+        yield from checker.check_batch(batch)
 
 
 class MembershipChecker:
@@ -29,7 +29,7 @@ class MembershipChecker:
 
         self._epoch = 0
 
-    def broken_by(self, batch: Batch) -> Iterator[BrokenRule]:
+    def check_batch(self, batch: Batch) -> Iterator[BrokenRule]:
         """Apply the next batch and yield its invariant violations."""
         for entry in batch.entries:
             if entry.application == NAME:

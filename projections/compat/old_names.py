@@ -3,8 +3,9 @@
 from typing import Final
 
 RENAMED: Final[dict[str, dict[str, str]]] = {
-    "projections.chat.checker": {"Past": "MembershipChecker"},
+    "projections.chat.checker": {"MembershipChecker.broken_by": "check_batch", "Past": "MembershipChecker"},
     "projections.chat.group_membership": {"Command": "RegistryCommand", "Registry": "GroupRegistry"},
+    "projections.rooms.audit.checker": {"RoomsChecker.broken_by": "check_batch"},
     "projections.rooms.audit.client_observations": {
         "Closing": "ObservedTermClose",
         "Ending": "ObservedResult",
@@ -17,7 +18,11 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "projections.rooms.decisions.reserve": {"Settings": "DecisionSettings"},
     "projections.rooms.domain.catalog": {"Faculty": "OwningFaculty", "Rows": "CatalogRows"},
     "projections.rooms.domain.limits": {"Bounds": "Quotas"},
-    "projections.rooms.domain.name_matching": {"KnownNames": "SimilarNameIndex"},
+    "projections.rooms.domain.name_matching": {
+        "KnownNames": "SimilarNameIndex",
+        "composed": "normalize_nfc",
+        "name_fault": "find_name_error",
+    },
     "projections.rooms.domain.requirements": {"Fit": "Requirements"},
     "projections.rooms.history.export": {"Exporter": "EventExporter"},
     "projections.rooms.history.latency": {

@@ -110,7 +110,7 @@ class RoomsMachine:
         self.inventory.record(event, seq, ts_us)
 
     def evolve_pair(self, first: Event, second: Event, seq: int, _ts_us: int) -> bool:
-        """Apply a proposal and its immediate confirmation in one step. See `es.machine.pair_evolver`."""
+        """Apply a proposal and its immediate confirmation in one step. See `es.machine.get_evolve_pair`."""
         return self.inventory.record_pair(first, second, seq)
 
     def next_deadline(self) -> int | None:

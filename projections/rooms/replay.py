@@ -32,7 +32,7 @@ class BatchVerifier:
 
     def verify(self, batches: Sequence[Batch]) -> Verdict:
         """Check the next batches. Raise UnknownEvent for an event written by a newer version."""
-        stages = _check_encoding, self._log_checker.broken_by, self._rooms_checker.broken_by
+        stages = _check_encoding, self._log_checker.check_batch, self._rooms_checker.check_batch
         return _run_stages(stages, batches, Verdict(len(batches)), lambda: [self._rooms_checker.seq])
 
 
@@ -73,7 +73,7 @@ class PartialReplay:
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Apply the next batches, or return the first rule that they break. Raise UnknownEvent."""
         filtered = [self._filter.apply(batch) for batch in batches]
-        stages = self._log_checker.broken_by, self._rooms_checker.broken_by, self.history.apply
+        stages = self._log_checker.check_batch, self._rooms_checker.check_batch, self.history.apply
         verdict = _run_stages(
             stages, filtered, Verdict(len(filtered)), lambda: [self.history.seq, self._rooms_checker.seq]
         )

@@ -101,7 +101,7 @@ class _History:
         Each proposal is accepted one batch after its request.
         """
         builder = self._next()
-        builder.add(kernel.APPLICATION, kernel.record(started))
+        builder.add(kernel.APPLICATION, kernel.encode_event(started))
         yield self._sealed(builder)
         proposed: list[Reserve] = []
         for first in range(0, transactions + PER_BATCH, PER_BATCH):

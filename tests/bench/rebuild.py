@@ -68,7 +68,7 @@ def measure(transactions: int) -> tuple[int, float]:
         log.write(LogWrite([sealed]))
         node.chain.append(sealed)
         node.chain.durable = node.chain.head
-        node.chain.release(sealed.last_seq)
+        node.chain.evict_committed(sealed.last_seq)
         batch = BatchBuilder(1, sealed.last_seq + 1, sealed.hash, sealed.ts_us + 1)
     before, began_s = node.fold, time.process_time()
     runner.decide(batch, None, NAME, None, 0)

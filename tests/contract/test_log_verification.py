@@ -18,7 +18,7 @@ from es.codec import Batch, decode_batch, is_canonical
 from es.errors import LogDamaged, LogError, LogMissing
 from es.log.base import EMPTY, LogWrite
 from es.log.chain_rules import head_of
-from es.log.last_write_marker import LAST_WRITE_FILE, last_write
+from es.log.last_write_marker import LAST_WRITE_FILE, read_write_count
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.verify import LogDamage, _run_verifier, verify, verify_in_child
 from tests.contract.chains import IDENTITY, chain
@@ -225,7 +225,7 @@ def test_empty_or_torn_last_write_file_is_not_reported_as_damage(path: Path, con
     assert verify_in_child(path).head == head_of(BATCHES[-1])
     with closing(LmdbLog.open(path)) as log:
         log.write(LogWrite(commit_seq=log.head().seq))
-    assert last_write(path) == 3
+    assert read_write_count(path) == 3
 
 
 def test_new_log_ignores_the_previous_logs_last_write_file(path: Path) -> None:

@@ -11,6 +11,13 @@ from types import ModuleType
 import pytest
 
 from es.compat.aliases import bind_old_names
+from es.log.base import NodeIdentity
+from es.log.memory import MemoryLog
+from es.replication.clock_reading import ClockReading
+from es.replication.messages import Heartbeat
+from es.replication.replica import Replica
+from es.replication.timing import Timing
+from es.testing.mutants import Mutant, apply_mutant
 from tests.contract.compat_tables import MOVED, RENAMED, SPLIT
 
 
@@ -48,6 +55,30 @@ def test_old_module_path_still_exports_definitions_that_moved_elsewhere() -> Non
 
     assert Wish is ImportedRequest
     assert corrected is base.corrected
+
+
+def test_kernel_calls_a_subclass_that_overrides_a_renamed_method() -> None:
+    class MuteReplica(Replica):
+        def speaks(self, now):
+            return False
+
+    def first_effects(replica_class):
+        now = ClockReading(1, 1)
+        return replica_class(MemoryLog(NodeIdentity("cluster", "a", "disk")), [], Timing(), now).tick(now)
+
+    assert [type(effect.message) for effect in first_effects(Replica)] == [Heartbeat]
+    assert first_effects(MuteReplica) == []
+
+
+def test_mutant_replaces_a_renamed_method_under_both_names() -> None:
+    original = Replica.may_send_heartbeats
+
+    def never(self, now):
+        return False
+
+    with apply_mutant(Mutant("R9", "sends no heartbeats", ((Replica, "speaks", never),))):
+        assert Replica.may_send_heartbeats is Replica.speaks is never
+    assert Replica.may_send_heartbeats is Replica.speaks is original
 
 
 def module_with(entries, **definitions):

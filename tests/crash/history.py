@@ -69,7 +69,7 @@ class History:
         if rng.random() < 0.3:
             records.append(("register", rng.randbytes(rng.randint(20, 120))))
         write = LogWrite(batches, truncate_after, new_commit_seq, tuple(records))
-        return Step(write, previous_step.durable.after(write, kept_head), chain)
+        return Step(write, previous_step.durable.after_write(write, kept_head), chain)
 
 
 def _batches(rng: random.Random, head: LogHead, count: int) -> Iterator[Batch]:

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any, Final
 
-from es.name_validation import is_name, is_plain
+from es.name_validation import is_filename_safe, is_name
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
@@ -26,7 +26,7 @@ from nodes.transport.listener import PeerSession
 
 TELLER: Final = Principal("teller", "ana")
 ROLES: Final = RolePermissions(
-    {**NODES, **PEOPLE, "teller": PrincipalKind(is_plain, "teller:NAME")},
+    {**NODES, **PEOPLE, "teller": PrincipalKind(is_filename_safe, "teller:NAME")},
     {REQUESTS: {"teller": (Credit, ReadTotal), "auditor": (ReadTotal,)}},
 )
 

@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 
 from es.codec import HASH_BYTES, LogEntry, encode_batch
 from es.log.signed_checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
-from es.replication.messages import Member, Message, Register, members, pack
+from es.replication.messages import Member, Message, Register, pack, sorted_members
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
@@ -51,7 +51,7 @@ registers = st.builds(
     st.just("hostile"),
     numbers,
     member_values,
-    st.sets(member_values, min_size=1).map(lambda in_sync: members(*in_sync)),
+    st.sets(member_values, min_size=1).map(lambda in_sync: sorted_members(*in_sync)),
     numbers,
     st.just("a/1/2"),
 )
@@ -61,7 +61,7 @@ def _values_of_type(kind: Any) -> st.SearchStrategy[Any]:
     """Return a strategy for a replication message field of this type."""
     if get_origin(kind) is tuple:
         inner = st.lists(_values_of_type(get_args(kind)[0]), max_size=3)
-        return inner.map(lambda items: members(*items) if get_args(kind)[0] is Member else tuple(items))
+        return inner.map(lambda items: sorted_members(*items) if get_args(kind)[0] is Member else tuple(items))
     packed = batches.map(lambda batch: batch.data)
     return {Register: registers, Member: member_values, bytes: hashes | packed, str: st.just("hostile"), int: numbers}[
         kind

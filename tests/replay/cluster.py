@@ -91,7 +91,7 @@ class Cluster(FaultyCluster):
 
     @property
     def primary(self):
-        [name] = self.active()
+        [name] = self.serving_primaries()
         return self.nodes[name]
 
     @property
@@ -104,10 +104,10 @@ class Cluster(FaultyCluster):
         answers, deadline_us = self.load.answers, self.now_us + WITHIN_US
         while unanswered := [waiter for waiter in requests if waiter not in answers]:
             assert self.now_us < deadline_us, "the cluster does not answer"
-            for name in self.active():
+            for name in self.serving_primaries():
                 for waiter in unanswered:
                     # Not over the network: a delayed copy of a refused command could succeed during a later operation.
-                    self.run_at(name, self._submit, waiter, NAME, requests[waiter])
+                    self.run_on_node(name, self._submit, waiter, NAME, requests[waiter])
             retry_us = self.now_us + RETRY_US
             while self.now_us < retry_us and not answers.keys() >= requests.keys():
                 self.run_for(5_000)
@@ -115,12 +115,12 @@ class Cluster(FaultyCluster):
 
     def submit(self, name, command):
         """Send a command to one server, and ignore its answer."""
-        self.run_at(name, self._submit, None, NAME, command)
+        self.run_on_node(name, self._submit, None, NAME, command)
 
     def settle(self):
         """Wait until any outage is over, and both servers have applied every event."""
         self.run_for(max(0, self._outage_ends_us - self.now_us))
-        self.run_until(self.settled, WITHIN_US, "the backup's catch-up")
+        self.run_until(self.is_settled, WITHIN_US, "the backup's catch-up")
 
     def close(self):
         for node in self.nodes.values():
@@ -154,15 +154,15 @@ class Cluster(FaultyCluster):
             partial(self._isolate_while_writing, primary),
             partial(self._isolate_while_writing, primary),
             partial(self.cut, [(primary, backup)], OUTAGE_US),
-            partial(self.leave, primary),
+            partial(self.start_switchover, primary),
         ]
-        self.after(self.between(0, 5_000), self.random.choice(faults))
+        self.call_later(self.random_between(0, 5_000), self.random.choice(faults))
         self._outage_ends_us = self.now_us + OUTAGE_US + 10_000
 
     def _crash_and_restart(self, *names):
         for name in names:
             self.crash(name)
-            self.after(OUTAGE_US, self.restart, name)
+            self.call_later(OUTAGE_US, self.restart, name)
 
     def _replace_disk(self, name):
         self._crash_and_restart(name)
@@ -175,9 +175,9 @@ class Cluster(FaultyCluster):
     def _isolate_while_writing(self, name):
         """Cut off the primary while it writes events, which it must discard once its successor has taken over."""
         self.isolate(name)
-        for _ in range(self.between(1, 3)):
+        for _ in range(self.random_between(1, 3)):
             request = Reserve(f"lost {next(self._waiters)}", 9, "F9", 1, "P1", "never committed", 1, 0, accept=True)
-            self.after(self.between(0, 20_000), self.submit, name, request)
+            self.call_later(self.random_between(0, 20_000), self.submit, name, request)
 
     # -- differences from the simulator's servers
 
@@ -195,7 +195,7 @@ class Cluster(FaultyCluster):
             self.clock(node.name),
             begin=lambda: node.disk.load_snapshot(Fold([self._machine])),
         )
-        self._wake(node, node.lives)
+        self._tick_and_reschedule(node, node.lives)
 
     def _deliver(self, name, message, sender):
         if not isinstance(message, self.lost_messages):
@@ -214,8 +214,8 @@ class Cluster(FaultyCluster):
             if batch.last_seq > history.seq:  # a snapshot may be ahead of the commit point on disk
                 history.apply(batch)
 
-    def _carry_out(self, node, effects):
-        super()._carry_out(node, effects)
+    def _run_effects(self, node, effects):
+        super()._run_effects(node, effects)
         if node.replica is not None and node.replica.following is not None:
             state = node.replica.node
             assert state.fold.seq <= max(state.commit_seq, self.checker.committed_seq), "a backup applied too much"

@@ -127,7 +127,7 @@ def full_history() -> Driver:
     cancel_bookings(driver)
     add_activated_history(driver)
     for event in OTHER_KERNEL_EVENTS:
-        driver.commit(kernel.APPLICATION, kernel.record(event))
+        driver.commit(kernel.APPLICATION, kernel.encode_event(event))
     return driver
 
 

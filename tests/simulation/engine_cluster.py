@@ -35,7 +35,7 @@ READ_BATCHES_MAX = 5
 def first_batch() -> Batch:
     """Return the first batch of a new log, as ops.cluster.jetstream_setup writes it."""
     batch = BatchBuilder(1, 1, GENESIS_HASH, START_US)
-    batch.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a", ENGINE.node), "start", 0, 0)))
+    batch.add(events.APPLICATION, events.encode_event(events.EpochStarted("a", ("a", ENGINE.node), "start", 0, 0)))
     return batch.seal()
 
 
@@ -85,7 +85,7 @@ class Connection:
 class Load(LedgerLoad):
     """A workload whose clients try the servers in turn."""
 
-    def _repeat(self, client: Any, number: int, attempt: int) -> None:
+    def _retry_if_unanswered(self, client: Any, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
             client.target = NAMES[(NAMES.index(client.target) + 1) % len(NAMES)]
             self._send(client)
@@ -99,13 +99,13 @@ class EngineCluster(FaultyCluster):
         self.connections = {name: Connection() for name in NAMES}
         self.engine_back_us = 0
         super().__init__(seed, lambda: [Ledger()], load, Timing(), faults, NAMES)
-        self._duties[SendAnswers] = self._answer
+        self._effect_handlers[SendAnswers] = self._check_and_send_answers
         self.engine.log.append(first_batch())
         self.checker.on_batch(self.engine.log[0], 0)
-        self.checker.on_read = lambda node, commit_seq: None  # `_answer` checks each read instead
+        self.checker.on_read = lambda node, commit_seq: None  # `_check_and_send_answers` checks each read instead
 
     def _boot(self, node: SimulatedNode) -> None:
-        assert not node.disk.refusal()
+        assert not node.disk.startup_error()
         node.lives += 1
         node.flush_planned, node.promised = False, -1
         node.disk.free_us = self.now_us
@@ -114,25 +114,25 @@ class EngineCluster(FaultyCluster):
         node.replica = ExternalLogReplica(
             node.log, self.machines(), self.timing, self.clock(node.name), rank=rank, copies=2
         )
-        self._wake(node, node.lives)
+        self._tick_and_reschedule(node, node.lives)
 
-    def _carry_out(self, node: SimulatedNode, effects: Any) -> None:
+    def _run_effects(self, node: SimulatedNode, effects: Any) -> None:
         for effect in effects:
-            self._duties[type(effect)](node, effect)
+            self._effect_handlers[type(effect)](node, effect)
 
     # -- the engine
 
-    def _publish(self, node: SimulatedNode, publish: PublishFrame) -> None:
-        self.checker.born_us.setdefault(decode_batch(publish.frame.batch).hash, self.read_us(node.name))
+    def _publish_frame(self, node: SimulatedNode, publish: PublishFrame) -> None:
+        self.checker.born_us.setdefault(decode_batch(publish.frame.batch).hash, self.clock_read_at_us(node.name))
         self._ask(node, publish.frame)
 
-    def _tell(self, node: SimulatedNode, tell: SendMessage) -> None:
+    def _send_message(self, node: SimulatedNode, tell: SendMessage) -> None:
         if isinstance(tell.message, Fetch):
             self._ask(node, tell.message)
         elif tell.node == ENGINE.node:
             self._send_to_servers(node, tell.message)
         elif tell.node != WITNESS:
-            super()._tell(node, tell)
+            super()._send_message(node, tell)
 
     def _ask(self, node: SimulatedNode, message: Frame | Fetch) -> None:
         pending = self.connections[node.name].pending
@@ -148,13 +148,13 @@ class EngineCluster(FaultyCluster):
             self._postpone(node, self._retry, node, life, message)
             return
         self.send(node.name, ENGINE.node, self._arrive, node, life, message)
-        self.after(self.between(*RETRY_US), self._retry, node, life, message)
+        self.call_later(self.random_between(*RETRY_US), self._retry, node, life, message)
 
     def _arrive(self, _: str, node: SimulatedNode, life: int, message: Frame | Fetch) -> None:
         if self.now_us < self.engine_back_us:
             return
         length = len(self.engine.log)
-        answer = self.engine.ask(message, self.between(0, 4) if self.random.random() < 0.3 else 0)
+        answer = self.engine.ask(message, self.random_between(0, 4) if self.random.random() < 0.3 else 0)
         if len(self.engine.log) > length:
             self.checker.on_batch(self.engine.log[-1], 0)
         self.send(ENGINE.node, node.name, self._answered, node, life, message, answer)
@@ -173,14 +173,16 @@ class EngineCluster(FaultyCluster):
 
     # -- other effects
 
-    def _role_changed(self, node: SimulatedNode, change: RoleChanged) -> None:
-        self.note(f"{node.name} {change.before.value} -> {change.after.value} in epoch {change.epoch}: {change.reason}")
+    def _handle_role_change(self, node: SimulatedNode, change: RoleChanged) -> None:
+        self.add_trace_line(
+            f"{node.name} {change.before.value} -> {change.after.value} in epoch {change.epoch}: {change.reason}"
+        )
         self.counts[change.reason] += 1
         assert node.replica is not None
         if change.after is Role.LEADING and self.engine.log[-1].epoch == change.epoch:
             self.checker.on_primary(node.name, change.epoch, node.replica)
 
-    def _halted(self, node: SimulatedNode, halt: Halt) -> None:
+    def _handle_halt(self, node: SimulatedNode, halt: Halt) -> None:
         raise InvariantViolation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
 
     def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
@@ -192,7 +194,7 @@ class EngineCluster(FaultyCluster):
         waiter = READER, self.checker.acknowledged_seq, node.replica.node.fold.seq
         node.replica.submit(waiter, application, command, self.clock(node.name))
 
-    def _answer(self, node: SimulatedNode, effect: SendAnswers) -> None:
+    def _check_and_send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         assert node.replica is not None
         reads = [answer.waiter for answer in effect.answers if answer.waiter[0] == READER]
         for _, acknowledged_seq, read_seq in reads:
@@ -207,19 +209,20 @@ class EngineCluster(FaultyCluster):
             self.checker.on_answer(seq, None if batch is None else batch.hash)
         self.on_answers(node, SendAnswers(effect.batch, effect.copies, client_answers, effect.sealed_us))
 
-    def _end(self, node: SimulatedNode, kept: int) -> None:
+    def _end_process(self, node: SimulatedNode, kept: int) -> None:
         node.disk.lose_power(kept)
         self._clock_of(node.name).reboot(self.now_us)
         node.lives += 1
         node.replica, node.paused_until_us = None, 0
 
-    def in_sync(self) -> bool:
-        return len(self.active()) == 1 and all(node.replica is not None for node in self.nodes.values())
+    def is_in_sync(self) -> bool:
+        return len(self.serving_primaries()) == 1 and all(node.replica is not None for node in self.nodes.values())
 
-    def settled(self) -> bool:
+    def is_settled(self) -> bool:
         end_seq = self.engine.log[-1].last_seq
-        return self.in_sync() and all(
-            not data_node.writing and data_node.chain.head.seq == data_node.commit_seq == data_node.fold.seq == end_seq
+        return self.is_in_sync() and all(
+            not data_node.is_writing
+            and data_node.chain.head.seq == data_node.commit_seq == data_node.fold.seq == end_seq
             for data_node in (node.replica.node for node in self.nodes.values() if node.replica is not None)
         )
 
@@ -227,14 +230,14 @@ class EngineCluster(FaultyCluster):
         """Return whether the only primary has committed the engine's whole log, and no backup has a pending request."""
         replicas = [node.replica for node in self.nodes.values() if node.replica is not None]
         primary_commit_seqs = [replica.node.commit_seq for replica in replicas if replica.leading is not None]
-        has_pending = any(self.connections[name].pending for name in NAMES if name not in self.active())
-        return self.in_sync() and not has_pending and primary_commit_seqs == [self.engine.log[-1].last_seq]
+        has_pending = any(self.connections[name].pending for name in NAMES if name not in self.serving_primaries())
+        return self.is_in_sync() and not has_pending and primary_commit_seqs == [self.engine.log[-1].last_seq]
 
     # -- faults
 
     def inject_fault(self, rng: random.Random) -> str:
         """Inject one random fault and return its kind."""
-        name = rng.choice((*NAMES, *self.active()))
+        name = rng.choice((*NAMES, *self.serving_primaries()))
         injectors = {
             "crash": self._crash_for_a_while, "wipe": self._wipe, "pause": self._pause, "cut": self._cut,
             "isolate": self._isolate, "readers": self._isolate_with_readers, "engine stands": self._hold_engine,
@@ -247,7 +250,7 @@ class EngineCluster(FaultyCluster):
     def _crash_for_a_while(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
             self.crash(name)
-            self.after(rng.randint(10_000, 1_500_000), self.restart, name)
+            self.call_later(rng.randint(10_000, 1_500_000), self.restart, name)
 
     def _wipe(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
@@ -268,8 +271,8 @@ class EngineCluster(FaultyCluster):
         self.cut(links, duration_us or rng.randint(50_000, 1_500_000))
 
     def _isolate_with_readers(self, name: str, rng: random.Random) -> None:
-        for leader in self.active():
-            self.leave_readers(leader, 1_500_000)
+        for leader in self.serving_primaries():
+            self.allow_only_readers(leader, 1_500_000)
             self._isolate(leader, rng, 1_500_000)
 
     def _hold_engine(self, name: str, rng: random.Random) -> None:
@@ -277,7 +280,7 @@ class EngineCluster(FaultyCluster):
 
     def _stall(self, name: str, rng: random.Random) -> None:
         if self.nodes[name].replica is not None:
-            self.stall(name, rng.randint(50_000, 1_500_000))
+            self.stall_disk(name, rng.randint(50_000, 1_500_000))
 
     def _jump(self, name: str, rng: random.Random) -> None:
         self.jump_clock(rng.randint(-3_000_000, 3_000_000), name)
@@ -289,16 +292,16 @@ class EngineCluster(FaultyCluster):
 
 def new_cluster(seed: int) -> EngineCluster:
     """Return a cluster whose network and disk faults are drawn from the seed."""
-    return EngineCluster(seed, Load(seed), FaultProfile.drawn(seed))
+    return EngineCluster(seed, Load(seed), FaultProfile.randomized(seed))
 
 
 def end(cluster: EngineCluster) -> None:
     """Undo all faults and check every invariant. Raises InvariantViolation."""
     cluster.engine_back_us = 0
     cluster.heal()
-    cluster.run_until(cluster.in_sync, cluster.hung_us + WITHIN_US, "one server leads")
+    cluster.run_until(cluster.is_in_sync, cluster.remaining_hang_us + WITHIN_US, "one server leads")
     cluster.load.stop()
-    cluster.run_until(lambda: cluster.load.idle() and cluster.settled(), WITHIN_US, "all ends, equal logs")
+    cluster.run_until(lambda: cluster.load.idle() and cluster.is_settled(), WITHIN_US, "all ends, equal logs")
     cluster.checker.on_end(cluster.logs(), {name: node.replica for name, node in cluster.nodes.items() if node.replica})
     cluster.load.check(cluster)
 
@@ -320,10 +323,10 @@ def run_forgetful(seed: int) -> EngineCluster:
         cluster.run_until(cluster.is_caught_up, WITHIN_US, "the engine has everything, one server leads")
         cluster.forget(rng.choice((1, 3, 20, 100)))
         cluster.engine_back_us = cluster.now_us + rng.randint(0, 1_500_000)
-        replaced_name = rng.choice([name for name in NAMES if name not in cluster.active()])
+        replaced_name = rng.choice([name for name in NAMES if name not in cluster.serving_primaries()])
         cluster.crash(replaced_name)
         cluster.wipe(replaced_name)
-        cluster.after(rng.randint(0, 2_000_000), cluster.restart, replaced_name)
+        cluster.call_later(rng.randint(0, 2_000_000), cluster.restart, replaced_name)
         cluster.run_for(rng.randint(2_000_000, 4_000_000))
     end(cluster)
     return cluster

@@ -69,11 +69,11 @@ def test_simulator_reports_each_kind_of_application_bug(machine, message):
 def test_application_failure_does_not_stop_a_primary_with_an_external_log(amount):
     load, failures = Load(1), []
     cluster = EngineCluster(1, load, CALM)
-    cluster._duties[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
-    cluster.run_until(lambda: bool(cluster.active()), 5_000_000, "a primary")
-    [name] = cluster.active()
+    cluster._effect_handlers[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
+    cluster.run_until(lambda: bool(cluster.serving_primaries()), 5_000_000, "a primary")
+    [name] = cluster.serving_primaries()
     replica = cluster.nodes[name].replica
     assert replica.submit("waiter", "ledger", Credit("bad", amount), cluster.clock(name)) == Refusal("FAILED")
     seq = cluster.checker.committed_seq
     cluster.run_until(lambda: cluster.checker.committed_seq > seq + 10, 5_000_000, "more commits")
-    assert failures == ["decide"] and cluster.active() == [name]
+    assert failures == ["decide"] and cluster.serving_primaries() == [name]

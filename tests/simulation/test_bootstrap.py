@@ -16,7 +16,7 @@ from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad
-from es.testing.mutants import applied
+from es.testing.mutants import apply_mutant
 from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
 from es.testing.scripted_scenario import FOREVER_US, play
 
@@ -34,17 +34,17 @@ class ReplayingCluster(FaultyCluster):
         super().__init__(seed, lambda: [Ledger()], load, Timing(), NETWORK, "abc"[: 2 + seed % 2])
         self.join_witness()
 
-    def _ask_witness(self, _, message):
+    def _deliver_to_witness(self, _, message):
         if isinstance(message, Unregistered) and message not in self.answers:
             self.answers.append(message)
-        super()._ask_witness(_, message)
+        super()._deliver_to_witness(_, message)
 
     def join_witness(self):
         self.crash_witness(FOREVER_US)
         self.wipe_witness()
         self.restart_witness()
         for answer in self.answers:
-            self.after(self.between(0, 200_000), self._ask_witness, "", answer)
+            self.call_later(self.random_between(0, 200_000), self._deliver_to_witness, "", answer)
 
     def join_server(self, name):
         self.crash(name)
@@ -57,17 +57,19 @@ class ReplayingCluster(FaultyCluster):
             self.crash_witness(rng.randint(0, 300_000))
         else:
             self.crash(name)
-            self.after(rng.randint(0, 300_000), self.restart, name)
+            self.call_later(rng.randint(0, 300_000), self.restart, name)
 
 
 def start_under_faults(seed):
     cluster, rng = ReplayingCluster(seed), random.Random(seed)
     if seed % 3 == 0:
-        cluster.crash_witness_saving(100_000)
+        cluster.crash_witness_during_save(100_000)
     for _ in range(4):
         cluster.restart_at_random(rng)
         cluster.run_for(rng.choice((1_000, 20_000, 200_000)))
-    cluster.run_until(lambda: cluster.in_sync() and cluster.checker.acknowledged_seq > 0, 20_000_000, "a first commit")
+    cluster.run_until(
+        lambda: cluster.is_in_sync() and cluster.checker.acknowledged_seq > 0, 20_000_000, "a first commit"
+    )
     return cluster, rng
 
 
@@ -80,7 +82,7 @@ def join_again(seed):
     kept = machines[: rng.randint(1, 2)]
     for name in kept:
         if name != "witness" and rng.random() < 0.7:
-            cluster.retire(name)  # a server that is down cannot contradict anyone
+            cluster.crash_and_keep_down(name)  # a server that is down cannot contradict anyone
     for name in machines[len(kept) :]:
         if name == "witness":
             cluster.join_witness()
@@ -90,7 +92,7 @@ def join_again(seed):
     cluster.run_for(1_500_000)
     assert cluster.is_witness_empty == ("witness" not in kept)
     if kept == ["witness"]:
-        assert cluster.active() == []
+        assert cluster.serving_primaries() == []
     return kept
 
 
@@ -104,13 +106,13 @@ def test_joining_again_never_starts_a_second_history():
 
 @pytest.mark.parametrize("name", ["bootstrap without every server", "answer to an earlier challenge"])
 def test_random_schedules_detect_the_mutant(name):
-    with applied(BOOTSTRAP_MUTANTS[name]), pytest.raises(InvariantViolation, match=r"^I[14]|ROLLED_BACK"):
+    with apply_mutant(BOOTSTRAP_MUTANTS[name]), pytest.raises(InvariantViolation, match=r"^I[14]|ROLLED_BACK"):
         list(map(join_again, SEEDS))
 
 
 @pytest.mark.parametrize("name", BOOTSTRAP_MUTANTS)
 def test_mutant_lets_an_empty_server_lead(name):
-    with applied(BOOTSTRAP_MUTANTS[name]), pytest.raises(InvariantViolation, match=r"^I[14]: .*\bb\b"):
+    with apply_mutant(BOOTSTRAP_MUTANTS[name]), pytest.raises(InvariantViolation, match=r"^I[14]: .*\bb\b"):
         play(DIRECTED[name])
 
 

@@ -19,10 +19,12 @@ FAULT = re.compile(r" *(\d+)\.\d+ that was fault (\d+): (.*)")
 
 def test_covering_schedules_reach_every_transition_and_fault_kind() -> None:
     coverage = sum((run_schedule(schedule).coverage for schedule in COVERING), NOT_COVERED)
-    missed = coverage.never_met()
+    missed = coverage.uncovered_items()
     assert (missed["transitions"], missed["faults"]) == ([], [])
     assert coverage.transitions.keys() == set(POSSIBLE)
-    assert coverage.figures().startswith(f"transitions {len(POSSIBLE)} of {len(POSSIBLE)}, faults {len(KINDS)} of ")
+    assert coverage.format_summary().startswith(
+        f"transitions {len(POSSIBLE)} of {len(POSSIBLE)}, faults {len(KINDS)} of "
+    )
 
 
 def test_coverage_counts_agree_with_the_trace() -> None:
@@ -57,11 +59,11 @@ def test_traced_role_changes_follow_the_transition_table() -> None:
 def test_uncovered_transitions_faults_and_pairs_are_reported() -> None:
     transition = POSSIBLE[0]
     coverage = FaultCoverage(Counter({transition: 3}), Counter({KINDS[0]: 2}), Counter())
-    missed = coverage.never_met()
+    missed = coverage.uncovered_items()
     assert len(missed["transitions"]) == len(POSSIBLE) - 1
     assert missed["faults"] == list(KINDS[1:])
     assert len(missed["pairs"]) == len(PAIRS) == len(KINDS) * (len(KINDS) - 1) - len(NEED_BOTH)
-    assert coverage.figures() == (
+    assert coverage.format_summary() == (
         f"transitions 1 of {len(POSSIBLE)}, faults 1 of {len(KINDS)}, pairs 0 of {len(PAIRS)}"
     )
     assert (coverage + coverage).counts()["faults"][KINDS[0]] == 4

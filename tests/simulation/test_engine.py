@@ -40,7 +40,9 @@ def test_servers_restore_batches_that_the_engine_lost(seed: int) -> None:
     ("schedule", "seed", "owner", "name", "replacement"),
     [
         pytest.param(run, 14, ExternalLogPrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
-        pytest.param(run, 3, ExternalLogPrimary, "required", REQUIRES_ONLY_ITSELF, id="commits without the engine"),
+        pytest.param(
+            run, 3, ExternalLogPrimary, "required_members", REQUIRES_ONLY_ITSELF, id="commits without the engine"
+        ),
         pytest.param(
             run_forgetful,
             1,
@@ -53,7 +55,7 @@ def test_servers_restore_batches_that_the_engine_lost(seed: int) -> None:
             run_forgetful,
             8,
             ExternalLogReplica,
-            "_confirmed_seq",
+            "_peer_commit_seq",
             IGNORES_CONFIRMATIONS,
             id="leading with less than others have",
         ),
@@ -73,31 +75,33 @@ def test_no_server_becomes_primary_of_an_empty_external_log() -> None:
     cluster.run_for(WITHIN_US)
     for name, node in cluster.nodes.items():
         assert node.replica is not None
-        assert node.replica.waits_for(cluster.clock(name)) == EMPTY
+        assert node.replica.blocked_reason(cluster.clock(name)) == EMPTY
     assert not cluster.engine.log
 
 
 def test_stopping_primary_hands_over_to_another_server() -> None:
     cluster = new_cluster(1)
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
-    cluster.run_until(cluster.in_sync, WITHIN_US, "one server leads")
+    cluster.run_until(cluster.is_in_sync, WITHIN_US, "one server leads")
     cluster.run_until(
         lambda: len({server.node.epoch for server in replicas.values()}) == 1, WITHIN_US, "all know of it"
     )
-    (primary_name,) = cluster.active()
+    (primary_name,) = cluster.serving_primaries()
     replica = replicas[primary_name]
-    cluster.run_at(
-        primary_name, lambda node: cluster._carry_out(node, replica.leave(cluster.clock(primary_name), ends=True))
+    cluster.run_on_node(
+        primary_name, lambda node: cluster._run_effects(node, replica.leave(cluster.clock(primary_name), ends=True))
     )
-    cluster.run_until(lambda: cluster.active() not in ([], [primary_name]), WITHIN_US, "another server leads")
-    assert replicas[cluster.active()[0]].promotion.cause == "switchover"
+    cluster.run_until(
+        lambda: cluster.serving_primaries() not in ([], [primary_name]), WITHIN_US, "another server leads"
+    )
+    assert replicas[cluster.serving_primaries()[0]].last_promotion_attempt.cause == "switchover"
     cluster.run_until(lambda: replica.has_left(cluster.clock(primary_name)), WITHIN_US, "the first one may end")
 
 
 def test_a_decision_is_recorded_only_if_it_fits_a_nats_message(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = new_cluster(1)
-    cluster.run_until(cluster.in_sync, WITHIN_US, "one server leads")
-    (name,) = cluster.active()
+    cluster.run_until(cluster.is_in_sync, WITHIN_US, "one server leads")
+    (name,) = cluster.serving_primaries()
     replica = cluster.nodes[name].replica
     cluster.run_until(lambda: replica.leading.open_batch is None, WITHIN_US, "no batch is open")
     application, machine = next(iter(replica.node.fold.machines.items()))

@@ -45,7 +45,7 @@ class RecordingLoad:
 def cluster() -> FaultyCluster:
     new_cluster = FaultyCluster(3, lambda: [Ledger()], RecordingLoad(), Timing(), CALM)
     new_cluster.run_for(1_000_000)
-    assert new_cluster.active() == ["a"] and new_cluster.in_sync()
+    assert new_cluster.serving_primaries() == ["a"] and new_cluster.is_in_sync()
     return new_cluster
 
 
@@ -107,7 +107,7 @@ def test_pause_between_loop_iterations_causes_no_stale_clock_reading(cluster: Fa
 
 
 def test_retired_node_ignores_restart_but_starts_on_heal(cluster: FaultyCluster) -> None:
-    cluster.retire("b")
+    cluster.crash_and_keep_down("b")
     cluster.restart("b")
     cluster.run_for(1_000_000)
     assert cluster.nodes["b"].replica is None
@@ -116,7 +116,7 @@ def test_retired_node_ignores_restart_but_starts_on_heal(cluster: FaultyCluster)
 
 
 def test_a_retired_node_can_be_brought_back(cluster: FaultyCluster) -> None:
-    cluster.retire("b")
+    cluster.crash_and_keep_down("b")
     cluster.bring_back("b")
     assert cluster.nodes["b"].replica is not None
     cluster.crash("b")
@@ -150,17 +150,17 @@ def test_swap_is_in_flight_until_the_witness_has_saved_it(cluster: FaultyCluster
     cluster.crash("b")
     cluster.run_for(Timing().shrink_us - FROZEN_US // 2)
     cluster.pause_witness(FROZEN_US)
-    assert not cluster.swap_under_way("a")
+    assert not cluster.has_swap_in_flight("a")
     cluster.run_for(FROZEN_US - 10_000)
     cluster.crash("a")
-    assert (cluster.swap_under_way("a"), cluster.swap_under_way("b")) == (True, False)
-    assert not cluster.saves_swap_of("a"), "the witness has not received the swap yet"
+    assert (cluster.has_swap_in_flight("a"), cluster.has_swap_in_flight("b")) == (True, False)
+    assert not cluster.is_saving_swap_of("a"), "the witness has not received the swap yet"
     for _ in range(FROZEN_US // LOOK_EVERY_US):
-        if cluster.saves_swap_of("a"):
+        if cluster.is_saving_swap_of("a"):
             break
         cluster.run_for(LOOK_EVERY_US)
-    assert cluster.saves_swap_of("a") and cluster.swap_under_way("a")
-    cluster.run_until(lambda: not cluster.swap_under_way("a"), FROZEN_US, "the witness has saved it")
+    assert cluster.is_saving_swap_of("a") and cluster.has_swap_in_flight("a")
+    cluster.run_until(lambda: not cluster.has_swap_in_flight("a"), FROZEN_US, "the witness has saved it")
     assert cluster.register.epoch == epoch + 1
     assert cluster.register.in_sync == (cluster.nodes["a"].member,)
 
@@ -172,8 +172,8 @@ def test_swap_delayed_too_long_by_a_paused_witness_is_ignored(cluster: FaultyClu
     cluster.pause_witness(frozen_us)
     cluster.run_for(2 * FROZEN_US)
     cluster.crash("a")
-    assert cluster.swap_under_way("a")
-    cluster.run_until(lambda: not cluster.swap_under_way("a"), frozen_us, "the witness has received the swap")
+    assert cluster.has_swap_in_flight("a")
+    cluster.run_until(lambda: not cluster.has_swap_in_flight("a"), frozen_us, "the witness has received the swap")
     assert cluster.register == register
     assert cluster.witness is not None
     assert cluster.witness.ignored["swap that waited"] > 0
@@ -183,10 +183,10 @@ def test_wiped_node_is_not_in_sync_while_the_register_names_its_old_disk(cluster
     cluster.crash("b")
     cluster.wipe("b")
     cluster.restart("b")
-    assert cluster.active() == ["a"]
+    assert cluster.serving_primaries() == ["a"]
     assert len(cluster.register.in_sync) == 2
-    assert not cluster.in_sync()
-    cluster.run_until(cluster.in_sync, 2_000_000, "the new disk is in sync")
+    assert not cluster.is_in_sync()
+    cluster.run_until(cluster.is_in_sync, 2_000_000, "the new disk is in sync")
     assert cluster.nodes["b"].member in cluster.register.in_sync
 
 
@@ -195,7 +195,7 @@ def test_server_cut_off_from_clients_receives_only_probe_reads(
 ) -> None:
     reads: list[tuple[str, int]] = []
     monkeypatch.setattr(cluster.checker, "on_read", lambda *arguments: reads.append(arguments))
-    cluster.leave_readers("a", FROZEN_US)
+    cluster.allow_only_readers("a", FROZEN_US)
     cluster.request("a", "w", "ledger", Credit("x", 5))
     cluster.run_for(FROZEN_US)
     assert len(reads) == FROZEN_US // READ_EVERY_US
@@ -206,7 +206,7 @@ def test_server_cut_off_from_clients_receives_only_probe_reads(
 
 
 def test_refusals_of_probe_reads_do_not_reach_the_workload(cluster: FaultyCluster) -> None:
-    cluster.leave_readers("b", FROZEN_US)
+    cluster.allow_only_readers("b", FROZEN_US)
     cluster.run_for(2 * FROZEN_US)
     assert replies(cluster) == []
     cluster.request("b", "w", "ledger", ReadTotal())

@@ -11,7 +11,7 @@ import pytest
 
 from es.testing.checker import InvariantViolation
 from es.testing.directed_schedules import DIRECTED
-from es.testing.mutants import applied
+from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import play
 from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search
@@ -40,7 +40,7 @@ def run_seed_or_script(schedule: SeededSchedule | str) -> None:
 @pytest.mark.prove
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_fails_its_known_schedule(name: str) -> None:
-    with applied(MUTANTS[name]), pytest.raises((InvariantViolation, AssertionError, KeyError)):
+    with apply_mutant(MUTANTS[name]), pytest.raises((InvariantViolation, AssertionError, KeyError)):
         run_seed_or_script(FOUND_AT[name])
 
 
@@ -60,7 +60,7 @@ def test_every_mutant_has_a_known_schedule() -> None:
 @pytest.mark.prove
 def test_each_directed_schedule_finds_the_mutant_it_is_named_after() -> None:
     for name, script in DIRECTED.items():
-        with applied(MUTANTS[name]), pytest.raises(InvariantViolation):
+        with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation):
             play(script)
 
 
@@ -70,7 +70,7 @@ def test_mutant_patches_are_reverted_after_use(name: str) -> None:
         return [owner.__dict__[attribute] for owner, attribute, _ in MUTANTS[name].changes]
 
     original_methods = methods()
-    with applied(MUTANTS[name]):
+    with apply_mutant(MUTANTS[name]):
         assert methods() == [replacement for _, _, replacement in MUTANTS[name].changes] != original_methods
     assert methods() == original_methods
 

@@ -40,7 +40,7 @@ def cluster() -> SimulatedCluster:
     for number in range(CREDITS):
         new_cluster.request("a", "w", "ledger", Credit(f"credit {number}", 1))
         new_cluster.run_for(100_000)
-    new_cluster.run_until(new_cluster.settled, 1_000_000, "equal logs")
+    new_cluster.run_until(new_cluster.is_settled, 1_000_000, "equal logs")
     return new_cluster
 
 

@@ -30,7 +30,7 @@ class Clients(Workload):
 def start_cluster(new_machine):
     clients = Clients()
     cluster = FaultyCluster(1, lambda: [new_machine()], clients, Timing(), CALM)
-    cluster.run_until(lambda: cluster.active() == ["a"] and cluster.in_sync(), 5_000_000, "a is primary")
+    cluster.run_until(lambda: cluster.serving_primaries() == ["a"] and cluster.is_in_sync(), 5_000_000, "a is primary")
     cluster.run_for(500_000)
 
     def ask(node, command):
@@ -57,7 +57,7 @@ def test_only_the_new_primary_replies_after_the_old_one_is_partitioned(new_machi
     cluster.cut([link for other in ("b", WITNESS) for link in (("a", other), (other, "a"))], 60_000_000)
     if on_a is not None:
         ask("a", on_a)
-    cluster.run_until(lambda: "b" in cluster.active(), 5_000_000, "b is primary")
+    cluster.run_until(lambda: "b" in cluster.serving_primaries(), 5_000_000, "b is primary")
     cluster.run_for(3_000_000)
     if on_b is not None:
         ask("b", on_b)

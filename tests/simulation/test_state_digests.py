@@ -44,7 +44,7 @@ def test_servers_compute_equal_state_digests_at_the_same_log_position(
         node.on_digest_point = partial(record, node)
 
     monkeypatch.setattr(DataNode, "__init__", initialize_with_digests)
-    monkeypatch.setattr(data_node, "interval_us", lambda seq: INTERVAL_US)
+    monkeypatch.setattr(data_node, "digest_interval_us", lambda seq: INTERVAL_US)
     schedule()
     assert all(len({digest for _, digest in point_digests}) == 1 for point_digests in digests.values())
     assert sum(len(point_digests) > 1 for point_digests in digests.values()) >= 5, "points that several servers hashed"

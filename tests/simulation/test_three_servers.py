@@ -18,13 +18,18 @@ def test_no_request_is_lost_or_duplicated_with_three_servers(seed: int) -> None:
 
 
 def test_third_server_keeps_committing_when_two_die_at_once() -> None:
-    cluster = FaultyCluster(1, lambda: [Ledger()], LedgerLoad(1), Timing(), FaultProfile().calmed(("loss",)), SERVERS)
-    cluster.run_until(cluster.in_sync, WITHIN_US, "three in sync")
-    dead_servers = cluster.active()[0], next(name for name in SERVERS if name not in cluster.active())
+    cluster = FaultyCluster(
+        1, lambda: [Ledger()], LedgerLoad(1), Timing(), FaultProfile().without_rates(("loss",)), SERVERS
+    )
+    cluster.run_until(cluster.is_in_sync, WITHIN_US, "three in sync")
+    dead_servers = (
+        cluster.serving_primaries()[0],
+        next(name for name in SERVERS if name not in cluster.serving_primaries()),
+    )
     for name in dead_servers:
-        cluster.retire(name)
+        cluster.crash_and_keep_down(name)
     seq_before = cluster.checker.committed_seq
     cluster.run_until(
         lambda: cluster.checker.committed_seq > seq_before, WITHIN_US, "a commit on the third server alone"
     )
-    assert not {*cluster.active()} & {*dead_servers}
+    assert not {*cluster.serving_primaries()} & {*dead_servers}

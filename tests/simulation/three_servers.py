@@ -31,14 +31,16 @@ class Schedule:
     def __init__(self, seed: int) -> None:
         self._rng = random.Random(seed)
         self._load = LedgerLoad(seed)
-        self.cluster = FaultyCluster(seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.drawn(seed), SERVERS)
+        self.cluster = FaultyCluster(
+            seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.randomized(seed), SERVERS
+        )
         self._faults: Mapping[str, Callable[[str, int], None]] = {
             "crash": self._crash,
             "freeze": self.cluster.pause,
             "isolate": self._isolate,
             "cut": self._cut,
-            "hang": self.cluster.stall,
-            "end": self.cluster.end,
+            "hang": self.cluster.stall_disk,
+            "end": self.cluster.shut_down,
             "wipe": self._wipe,
         }
 
@@ -50,9 +52,13 @@ class Schedule:
             self._inject_fault()
         cluster.run_for(FAULT_US_MAX)
         cluster.heal()
-        cluster.run_until(cluster.in_sync, cluster.hung_us + WITHIN_US, "one server leads, with all in sync")
+        cluster.run_until(
+            cluster.is_in_sync, cluster.remaining_hang_us + WITHIN_US, "one server leads, with all in sync"
+        )
         load.stop()
-        cluster.run_until(lambda: load.idle() and cluster.settled(), WITHIN_US, "all that was asked ends, equal logs")
+        cluster.run_until(
+            lambda: load.idle() and cluster.is_settled(), WITHIN_US, "all that was asked ends, equal logs"
+        )
         replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
         cluster.checker.on_end(cluster.logs(), replicas)
         load.check(cluster)
@@ -72,7 +78,7 @@ class Schedule:
 
     def _crash(self, name: str, duration_us: int) -> None:
         self.cluster.crash(name)
-        self.cluster.after(duration_us, self.cluster.restart, name)
+        self.cluster.call_later(duration_us, self.cluster.restart, name)
 
     def _isolate(self, name: str, duration_us: int) -> None:
         peers = sorted({*SERVERS, WITNESS} - {name})

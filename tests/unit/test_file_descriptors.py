@@ -68,14 +68,14 @@ def test_descriptor_reserve_retries_once_on_emfile_but_not_on_other_errors() -> 
 
     for error, expected_attempts in ((errno.EMFILE, 2), (errno.ENOSPC, 1)):
         with pytest.raises(OSError, match=os.strerror(error)):
-            file_descriptors.with_reserve(partial(fail, error))
+            file_descriptors.call_with_spare_descriptors(partial(fail, error))
         assert attempts.count(error) == expected_attempts
 
 
 def test_soft_limit_is_raised_to_the_hard_limit_minus_the_reserve() -> None:
     old_limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     try:
-        soft_limit = file_descriptors.keep_reserve()
+        soft_limit = file_descriptors.reserve_descriptors()
         assert resource.getrlimit(resource.RLIMIT_NOFILE) == (soft_limit, old_limits[1])
         assert soft_limit + file_descriptors.RESERVED in (old_limits[1], file_descriptors.DESCRIPTORS_MAX)
     finally:

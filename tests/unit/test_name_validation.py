@@ -6,7 +6,7 @@ from unicodedata import category, is_normalized, normalize
 
 import pytest
 
-from es.name_validation import composed, is_name, name_fault
+from es.name_validation import find_name_error, is_name, normalize_nfc
 from projections.rooms.decisions.field_validation import bad_name_reason
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 
@@ -28,8 +28,8 @@ IGNORABLE = [
     "\u2615", "\U0001f3eb", "\u2801",
 ])  # fmt: skip
 def test_printable_text_in_any_script_is_a_valid_name(text: str) -> None:
-    text = composed(text)
-    assert is_name(text) and name_fault(text) is None
+    text = normalize_nfc(text)
+    assert is_name(text) and find_name_error(text) is None
 
 
 @pytest.mark.parametrize(("text", "fault"), [
@@ -50,21 +50,21 @@ def test_printable_text_in_any_script_is_a_valid_name(text: str) -> None:
 def test_invalid_name_is_refused_with_a_specific_message(text: str, fault: str) -> None:
     text = normalize("NFD", text) if text == "가" else text
     assert not is_name(text)
-    assert name_fault(text) == fault
+    assert find_name_error(text) == fault
 
 
 def test_name_with_a_default_ignorable_character_is_invalid() -> None:
     for first, last in IGNORABLE:
         for code in range(first, last + 1):
             for text in (chr(code), f"a{chr(code)}", f"a{chr(code)}b"):
-                assert not is_name(text) and name_fault(text) is not None, f"U+{code:04X}"
+                assert not is_name(text) and find_name_error(text) is not None, f"U+{code:04X}"
 
 
 def test_is_name_and_name_fault_agree_on_every_character() -> None:
     """The fast path in is_name assumes that text below U+0300 is composed and visible."""
     for char in ASSIGNED_CHARACTERS:
         for text in (char, f"a{char}", f"\u0416{char}"):
-            assert is_name(text) == (name_fault(text) is None), ascii(text)
+            assert is_name(text) == (find_name_error(text) is None), ascii(text)
             assert not is_name(text) or (is_normalized("NFC", text) and text.isprintable()), ascii(text)
 
 
@@ -77,5 +77,5 @@ def test_error_message_for_any_character_fits_in_the_reason_field() -> None:
 def test_name_normalization_recomposes_every_decomposed_character() -> None:
     for char in ASSIGNED_CHARACTERS:
         if is_name(char):
-            assert composed(normalize("NFD", char)) == char
-    assert composed("\u2615\ufe0f") == "\u2615\ufe0f", "an invalid character is kept, so that it is refused"
+            assert normalize_nfc(normalize("NFD", char)) == char
+    assert normalize_nfc("\u2615\ufe0f") == "\u2615\ufe0f", "an invalid character is kept, so that it is refused"

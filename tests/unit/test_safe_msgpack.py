@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from es.safe_msgpack import check_whole, unpack_whole
+from es.safe_msgpack import check_single_value, unpack_single_value
 
 PLAIN = st.recursive(
     st.none() | st.booleans() | st.integers(-(1 << 63), (1 << 64) - 1) | st.text(max_size=5) | st.binary(max_size=5),
@@ -22,8 +22,8 @@ FRAME_BYTES = 64 << 10
 @given(PLAIN)
 def test_complete_value_is_decoded(value: object) -> None:
     packed = msgpack.packb(value)
-    check_whole(packed)
-    assert unpack_whole(packed) == value
+    check_single_value(packed)
+    assert unpack_single_value(packed) == value
 
 
 @given(PLAIN, st.data())
@@ -32,7 +32,7 @@ def test_truncated_value_or_trailing_bytes_are_rejected(value: object, data: st.
     prefix_length = data.draw(st.integers(0, len(packed) - 1))
     for invalid_data in (packed[:prefix_length], packed + packed):
         with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
-            unpack_whole(invalid_data)
+            unpack_single_value(invalid_data)
 
 
 @pytest.mark.parametrize("header", [b"\xdd", b"\xdf", b"\xdb", b"\xc6", b"\xc9"], ids=bytes.hex)
@@ -44,7 +44,7 @@ def test_oversized_length_headers_allocate_little_memory(header: bytes, times: i
     tracemalloc.start()
     try:
         with pytest.raises(ValueError, match=r"truncated msgpack|trailing bytes"):
-            unpack_whole(frame)
+            unpack_single_value(frame)
         assert tracemalloc.get_traced_memory()[1] < 4 * FRAME_BYTES
     finally:
         tracemalloc.stop()
@@ -53,7 +53,7 @@ def test_oversized_length_headers_allocate_little_memory(header: bytes, times: i
 @given(st.binary(max_size=40))
 def test_arbitrary_bytes_are_decoded_or_raise_value_error(data: bytes) -> None:
     try:
-        unpack_whole(data)
+        unpack_single_value(data)
     except ValueError:
         return
-    check_whole(data)
+    check_single_value(data)

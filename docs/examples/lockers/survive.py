@@ -17,10 +17,10 @@ class Members(Workload):
 
 
 cluster = FaultyCluster(1, lambda: [Lockers(2)], Members(), Timing(), CALM)
-cluster.run_until(lambda: cluster.active() == ["a"], 5_000_000, "a is primary")
+cluster.run_until(lambda: cluster.serving_primaries() == ["a"], 5_000_000, "a is primary")
 cluster.request("a", "ana", "lockers", "request 1")
 cluster.run_for(100_000)
 cluster.crash("a")
-cluster.run_until(lambda: cluster.active() == ["b"], 5_000_000, "b is primary")
+cluster.run_until(lambda: cluster.serving_primaries() == ["b"], 5_000_000, "b is primary")
 cluster.request("b", "ana", "lockers", "request 1")
 cluster.run_for(100_000)

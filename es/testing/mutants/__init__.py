@@ -3,7 +3,7 @@
 The schedules that the correct protocol passes must detect every mutant. Production code has no test switches; a mutant
 patches methods while it is applied:
 
-    with applied(MUTANTS["read without a lease"]):
+    with apply_mutant(MUTANTS["read without a lease"]):
         schedule.run(…)
 """
 
@@ -24,7 +24,7 @@ from es.replication.messages import (
     Member,
     Prevote,
     Register,
-    members,
+    sorted_members,
 )
 from es.replication.primary import PeerProgress, PendingRead, PrimaryRole
 from es.replication.replica import Replica
@@ -41,7 +41,7 @@ class Mutant(NamedTuple):
 
 
 @contextmanager
-def applied(mutant: Mutant | None) -> Iterator[None]:
+def apply_mutant(mutant: Mutant | None) -> Iterator[None]:
     """Apply a mutant for the duration of the block; None applies nothing. Use only one at a time per process."""
     changes = []
     for owner, name, replacement in mutant.changes if mutant is not None else ():
@@ -67,46 +67,52 @@ _on_granted = Replica._on_granted
 _node_init = DataNode.__init__
 
 
-def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
+def _self_granted_register(node: DataNode, in_sync: Collection[Member]) -> Register:
     """Return the membership record (`Register`) that the witness would have granted, for mutants that bypass it."""
     assert node.register is not None
-    return node.register._replace(epoch=node.epoch + 1, primary=node.me, in_sync=members(*in_sync), author=node.life)
+    return node.register._replace(
+        epoch=node.epoch + 1, primary=node.me, in_sync=sorted_members(*in_sync), author=node.life
+    )
 
 
-def _seek_alone(self: Replica, now: ClockReading) -> None:
+def _promote_without_witness(self: Replica, now: ClockReading) -> None:
     node, backup_role = self.node, self.following
-    if backup_role is None or backup_role.primary is None or backup_role.silent_us(now.boot_us) < node.timing.grace_us:
+    if (
+        backup_role is None
+        or backup_role.primary is None
+        or backup_role.primary_silence_us(now.boot_us) < node.timing.grace_us
+    ):
         _try_promotion(self, now)
         return
     self.role = Role.CLAIMING
-    self._on_register(_own_register(node, [node.me]), now)
+    self._on_register(_self_granted_register(node, [node.me]), now)
 
 
-def _seek_resuming(self: Replica, now: ClockReading) -> None:
+def _resume_old_epoch(self: Replica, now: ClockReading) -> None:
     node = self.node
     if node.register is None or node.register.primary != node.me or self.following is None:
         _try_promotion(self, now)
-    elif node.fold_up_to(node.chain.head.seq):
+    elif node.apply_up_to(node.chain.head.seq):
         self.role, self.following = Role.OPENING, None
         node.out.append(RoleChanged(Role.FOLLOWING, Role.OPENING, node.epoch, "it led before"))
         self.leading = PrimaryRole(node, now, "start", 0, now.boot_us)
 
 
-def _seek_from_outside(self: Replica, now: ClockReading) -> None:
+def _promote_while_out_of_sync(self: Replica, now: ClockReading) -> None:
     node, backup_role = self.node, self.following
     is_out_of_sync = node.register is not None and node.me not in node.register.in_sync
     if not is_out_of_sync or backup_role is None or self.role is not Role.FOLLOWING:
         _try_promotion(self, now)
-    elif backup_role.silent_us(now.boot_us) >= node.timing.grace_us:
-        node.tell_witness(Prevote(node.cluster_id, node.epoch, node.me))
+    elif backup_role.primary_silence_us(now.boot_us) >= node.timing.grace_us:
+        node.send_to_witness(Prevote(node.cluster_id, node.epoch, node.me))
 
 
-_prevote = Witness._prevote
+_on_prevote = Witness._on_prevote
 _compare_and_swap = Witness._compare_and_swap
 
 
 def _prevote_for_anyone(self: Witness, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
-    return _prevote(self, prevote, register._replace(in_sync=(*register.in_sync, prevote.member)), now_us)
+    return _on_prevote(self, prevote, register._replace(in_sync=(*register.in_sync, prevote.member)), now_us)
 
 
 def _swap_for_anyone(self: Witness, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
@@ -137,11 +143,11 @@ def _claim_before_promise(self: Replica, grant: Granted, now: ClockReading) -> N
     if (
         backup_role is not None
         and is_for_this_claim
-        and backup_role.silent_us(now.boot_us) >= self.node.timing.grace_us
+        and backup_role.primary_silence_us(now.boot_us) >= self.node.timing.grace_us
     ):
-        self._cause, self._promotion_started_us = "failover", now.boot_us
-        self._silence_us = backup_role.silent_us(now.boot_us)
-        self._claim("prevote granted for an epoch already promised", now)
+        self._promotion_cause, self._promotion_started_us = "failover", now.boot_us
+        self._primary_silence_us = backup_role.primary_silence_us(now.boot_us)
+        self._start_claim("prevote granted for an epoch already promised", now)
 
 
 def _init_without_run_id(self: DataNode, *arguments: Any) -> None:
@@ -156,10 +162,10 @@ def _promise_in_memory(self: DataNode, epoch: int, now_us: int) -> int:
 
 # -- commits, replies and membership
 
-_advance = PrimaryRole._advance
+_advance_commit_point = PrimaryRole._advance_commit_point
 _submit = PrimaryRole.submit
-_leading_init = PrimaryRole.__init__
-_change_in_sync = PrimaryRole._change_in_sync
+_primary_init = PrimaryRole.__init__
+_request_in_sync_change = PrimaryRole._request_in_sync_change
 _commit_to = DataNode.commit_to
 
 
@@ -167,9 +173,9 @@ def _answer_when_durable(self: PrimaryRole, now: ClockReading) -> None:
     for in_flight in self.flights:
         if in_flight.batch.last_seq <= self.node.chain.durable.seq and in_flight.answers:
             self.node.out.append(SendAnswers(in_flight.batch, 1, in_flight.answers))
-            self._waiting -= len(in_flight.answers)
+            self._unanswered_count -= len(in_flight.answers)
             in_flight.answers = []
-    _advance(self, now)
+    _advance_commit_point(self, now)
 
 
 def _commit_point_of_peers(
@@ -178,14 +184,14 @@ def _commit_point_of_peers(
     return min((acked.get(member, 0) for member in required_members if member != me), default=durable_seq)
 
 
-def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
+def _always_two_copies(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
     return 2
 
 
 def _answer_reads_at_once(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
     refusal = _submit(self, waiter, application, command, now)
     if self.reads and self.reads[-1].answer.waiter is waiter:
-        self._waiting -= 1
+        self._unanswered_count -= 1
         self.node.out.append(SendAnswers(None, 1, [self.reads.pop().answer]))
     return refusal
 
@@ -194,36 +200,40 @@ def _read_without_lease(self: PrimaryRole, now_us: int) -> bool:  # noqa: ARG001
     return self.opened
 
 
-def _open_at_once(self: PrimaryRole, *arguments: Any) -> None:
-    _leading_init(self, *arguments)
+def _serve_before_first_commit(self: PrimaryRole, *arguments: Any) -> None:
+    _primary_init(self, *arguments)
     self.opened = True
 
 
 def _read_before_opening(self: PrimaryRole, waiter: Any, application: str, command: Any, now: ClockReading) -> Any:
     refusal = _submit(self, waiter, application, command, now)
-    if self.node.commit_seq < self._opening_seq:
+    if self.node.commit_seq < self._first_batch_end_seq:
         for read in self.reads:
             read.needs_seq = min(read.needs_seq, self.node.commit_seq)
     return refusal
 
 
-def _go_alone(self: PrimaryRole, now_us: int) -> None:
-    late_members = [member for member in self.required if member != self.node.me and self._is_late(member, now_us)]
+def _drop_backup_without_witness(self: PrimaryRole, now_us: int) -> None:
+    late_members = [
+        member for member in self.required_members if member != self.node.me and self._is_late(member, now_us)
+    ]
     if not late_members:
-        _change_in_sync(self, now_us)
+        _request_in_sync_change(self, now_us)
         return
-    self.on_register(_own_register(self.node, [self.node.me]), ClockReading(now_us, now_us + self.clock.wall_offset_us))
+    self.on_register(
+        _self_granted_register(self.node, [self.node.me]), ClockReading(now_us, now_us + self.clock.wall_offset_us)
+    )
 
 
-def _required(self: PrimaryRole) -> set[Member]:
-    return self.required
+def _required_without_other_disks(self: PrimaryRole) -> set[Member]:
+    return self.required_members
 
 
 def _keep_replaced_peer(self: PrimaryRole, member: Member) -> PeerProgress:
     return self.peers.setdefault(member, PeerProgress())
 
 
-def _pend_at_once(self: PrimaryRole, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
+def _start_join_at_once(self: PrimaryRole, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
     assert self.node.register is not None
     if self.pending is None and self.opened and member not in self.node.register.in_sync:
         self.pending = member
@@ -239,19 +249,19 @@ def _required_without_pending(self: PrimaryRole) -> set[Member]:
     return {*self.node.register.in_sync, *joining_members}
 
 
-def _change_in_sync_growing(self: PrimaryRole, now_us: int) -> None:
+def _request_change_with_pending(self: PrimaryRole, now_us: int) -> None:
     self.__dict__["growing"] = True
-    _change_in_sync(self, now_us)
+    _request_in_sync_change(self, now_us)
     self.__dict__["growing"] = False
 
 
 def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
     if self.pending is not None and self._is_late(self.pending, now_us):
         self.pending = None
-    _change_in_sync(self, now_us)
+    _request_in_sync_change(self, now_us)
 
 
-def _learn_and_remember(self: Replica, register: Register, now: ClockReading) -> None:
+def _keep_answers_when_deposed(self: Replica, register: Register, now: ClockReading) -> None:
     old_primary = self.leading
     _on_register(self, register, now)
     if old_primary is not None and self.leading is None:
@@ -270,31 +280,34 @@ def _commit_and_answer_stale(self: DataNode, seq: int) -> None:
 
 MUTANTS: dict[str, Mutant] = {
     "self-promotion": Mutant(
-        "R5", "a backup promotes itself without asking the witness", ((Replica, "_try_promotion", _seek_alone),)
+        "R5", "a backup promotes itself without asking the witness",
+        ((Replica, "_try_promotion", _promote_without_witness),)
     ),
     "going alone without the witness": Mutant(
-        "R3", "a primary drops a backup without asking the witness", ((PrimaryRole, "_change_in_sync", _go_alone),)
+        "R3", "a primary drops a backup without asking the witness",
+        ((PrimaryRole, "_request_in_sync_change", _drop_backup_without_witness),)
     ),
     "reply before replication": Mutant(
-        "R1", "replies are sent once only the primary has flushed", ((PrimaryRole, "_advance", _answer_when_durable),)
+        "R1", "replies are sent once only the primary has flushed",
+        ((PrimaryRole, "_advance_commit_point", _answer_when_durable),)
     ),
     "commit before the own fsync": Mutant(
         "R1", "the backup's acknowledgement alone commits", ((primary, "commit_point", _commit_point_of_peers),)
     ),
     "joining early": Mutant(
         "R4", "a backup joins the in-sync set before it has caught up",
-        ((PrimaryRole, "_consider_pending", _pend_at_once), (PrimaryRole, "_is_caught_up", _always_caught_up)),
+        ((PrimaryRole, "_start_join_if_ready", _start_join_at_once), (PrimaryRole, "_is_caught_up", _always_caught_up)),
     ),
     "pending not required": Mutant(
         "R4", "commits do not wait for a pending backup",
         (
-            (PrimaryRole, "required", property(_required_without_pending)),
-            (PrimaryRole, "_change_in_sync", _change_in_sync_growing),
+            (PrimaryRole, "required_members", property(_required_without_pending)),
+            (PrimaryRole, "_request_in_sync_change", _request_change_with_pending),
         ),
     ),
     "pending given up without asking": Mutant(
         "R4", "a primary stops waiting for a pending backup that may already be in sync",
-        ((PrimaryRole, "_change_in_sync", _drop_late_pending),),
+        ((PrimaryRole, "_request_in_sync_change", _drop_late_pending),),
     ),
     "compare-and-swap without compare": Mutant(
         "R5", "the witness accepts every swap", ((Witness, "_compare_and_swap", _swap_without_compare),)
@@ -302,8 +315,8 @@ MUTANTS: dict[str, Mutant] = {
     "promotion from outside in_sync": Mutant(
         "R5", "a backup that is not in sync may take over",
         (
-            (Replica, "_try_promotion", _seek_from_outside),
-            (Witness, "_prevote", _prevote_for_anyone),
+            (Replica, "_try_promotion", _promote_while_out_of_sync),
+            (Witness, "_on_prevote", _prevote_for_anyone),
             (Witness, "_compare_and_swap", _swap_for_anyone),
         ),
     ),
@@ -312,10 +325,10 @@ MUTANTS: dict[str, Mutant] = {
         ((Replica, "_on_granted", _claim_before_promise),),
     ),
     "promise not stored": Mutant(
-        "R5", "a backup forgets its promised epoch when it restarts", ((DataNode, "promise", _promise_in_memory),)
+        "R5", "a backup forgets its promised epoch when it restarts", ((DataNode, "promise_epoch", _promise_in_memory),)
     ),
     "resumed epoch": Mutant(
-        "R6", "a restarted primary continues its old epoch", ((Replica, "_try_promotion", _seek_resuming),)
+        "R6", "a restarted primary continues its old epoch", ((Replica, "_try_promotion", _resume_old_epoch),)
     ),
     "swap of an earlier life": Mutant(
         "R6", "a restarted node mistakes a swap from its previous run for its own",
@@ -323,10 +336,10 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "stale pending reply": Mutant(
         "R6b", "requests waiting at a primary are answered after another node has led",
-        ((Replica, "_on_register", _learn_and_remember), (DataNode, "commit_to", _commit_and_answer_stale)),
+        ((Replica, "_on_register", _keep_answers_when_deposed), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
-        "R1", "a reply reports a copy that was never acknowledged", ((primary, "copies", _copies_on_both),)
+        "R1", "a reply reports a copy that was never acknowledged", ((primary, "count_copies", _always_two_copies),)
     ),
     "early duplicate answer": Mutant(
         "R1", "a retry is answered before the original request has committed",
@@ -337,7 +350,10 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "late acknowledgement of a replaced disk": Mutant(
         "R1", "an acknowledgement from a replaced disk counts as a copy",
-        ((PrimaryRole, "_progress_of", _keep_replaced_peer), (PrimaryRole, "_required_with_all_disks", _required)),
+        (
+            (PrimaryRole, "_progress_of", _keep_replaced_peer),
+            (PrimaryRole, "_required_with_all_disks", _required_without_other_disks),
+        ),
     ),
     "hint believed": Mutant(
         "R15", "a node adopts a newer epoch announced by a peer without asking the witness",
@@ -353,7 +369,7 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "counted in without a note": Mutant(
         "R10", "a primary asks the witness to add a member before the proposal is durable",
-        ((DataNode, "propose", lambda _node, _in_sync, _now_us: 0),),
+        ((DataNode, "persist_proposal", lambda _node, _in_sync, _now_us: 0),),
     ),
     "register not stored": Mutant(
         "R10", "a primary commits before the register that allows it is on its own disk",
@@ -361,7 +377,7 @@ MUTANTS: dict[str, Mutant] = {
     ),
     "no start barrier": Mutant(
         "R5", "reads are answered before the epoch's first batch has committed",
-        ((PrimaryRole, "__init__", _open_at_once), (PrimaryRole, "submit", _read_before_opening)),
+        ((PrimaryRole, "__init__", _serve_before_first_commit), (PrimaryRole, "submit", _read_before_opening)),
     ),
 }  # fmt: skip
 """The core protocol mutants, by name."""

@@ -6,7 +6,7 @@ See `es.testing.mutants` for how mutants are applied.
 from __future__ import annotations
 
 from es.replication.bootstrap import Bootstrap
-from es.replication.messages import Register, members
+from es.replication.messages import Register, sorted_members
 from es.testing.mutants import Mutant
 
 _first_register = Bootstrap.first_register
@@ -16,17 +16,17 @@ def _first_register_with_all_in_sync(self: Bootstrap) -> Register | None:
     register = _first_register(self)
     if register is None:
         return None
-    return register._replace(in_sync=members(*(answer.member for answer in self.answers.values())))
+    return register._replace(in_sync=sorted_members(*(answer.member for answer in self.answers.values())))
 
 
 BOOTSTRAP_MUTANTS: dict[str, Mutant] = {
     "bootstrap without every server": Mutant(
-        "R18", "an empty witness creates a register after the first answer", ((Bootstrap, "missing", []),)
+        "R18", "an empty witness creates a register after the first answer", ((Bootstrap, "missing_servers", []),)
     ),
     "answer to an earlier challenge": Mutant(
         "R18",
         "an empty witness accepts an answer that was sent to its predecessor",
-        ((Bootstrap, "is_fresh", lambda _bootstrap, _answer: True),),
+        ((Bootstrap, "matches_challenge", lambda _bootstrap, _answer: True),),
     ),
     "empty server in sync after a restore": Mutant(
         "R18",

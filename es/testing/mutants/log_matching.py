@@ -37,16 +37,18 @@ def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: ClockRea
         backup_role.on_beacon(beacon, now.boot_us)
 
 
-def _count_any_epoch(self: Replica, epoch: int) -> PrimaryRole | None:  # noqa: ARG001 - matches the patched signature
+def _count_acks_of_any_epoch(self: Replica, epoch: int) -> PrimaryRole | None:  # noqa: ARG001 - matches the patched signature
     return self.leading
 
 
-def _match_by_number(self: BackupRole, beacon: Beacon, now_us: int) -> None:
+def _match_by_seq_only(self: BackupRole, beacon: Beacon, now_us: int) -> None:
     head = self.node.chain.head
     _on_beacon(self, beacon._replace(head_hash=head.hash) if beacon.head_seq == head.seq else beacon, now_us)
 
 
-def _count_by_number(self: PrimaryRole, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
+def _count_ack_by_seq_only(
+    self: PrimaryRole, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes
+) -> bool:
     return _record_ack(self, member, peer, durable_seq, self.node.chain.hash_at(durable_seq) or hash_)
 
 
@@ -54,8 +56,8 @@ def _take_late_mismatch(self: BackupRole, answer: Mismatch, now_us: int) -> None
     _on_mismatch(self, answer._replace(asked_hash=self._fetch_position.hash), now_us)
 
 
-def _ending_at_as_logged(self: BatchChain, seq: int) -> Batch | None:
-    batch = self._ends.get(seq) or self.log.batch_at(seq)
+def _find_batch_ignoring_truncation(self: BatchChain, seq: int) -> Batch | None:
+    batch = self._recent_by_last_seq.get(seq) or self.log.batch_at(seq)
     return batch if batch is not None and batch.last_seq == seq else None
 
 
@@ -67,10 +69,12 @@ def _acknowledge_early(self: BackupRole, batches: list[Batch], now_us: int, trun
     _append_batches(self, batches, now_us, truncate_after)
     assert self.primary is not None
     node = self.node
-    node.tell(self.primary, Ack(node.cluster_id, node.epoch, node.me, node.chain.head.seq, node.chain.head.hash))
+    node.send_to_peer(
+        self.primary, Ack(node.cluster_id, node.epoch, node.me, node.chain.head.seq, node.chain.head.hash)
+    )
 
 
-def _acknowledgeable_undurable(self: BackupRole) -> tuple[int, bytes]:
+def _position_ignoring_durability(self: BackupRole) -> tuple[int, bytes]:
     end = self.matched
     return (end.seq, end.hash) if end is not None else (0, self.node.chain.hash_at(0) or b"")
 
@@ -80,7 +84,7 @@ def _repair_silently(self: PrimaryRole, fetch: Fetch) -> None:
     _on_fetch(self, fetch)
 
 
-def _apply_part(self: Fold, batch: Batch) -> None:
+def _apply_all_but_last_event(self: Fold, batch: Batch) -> None:
     for entry in batch.entries[:-1] or batch.entries:
         self.evolve(entry, batch.ts_us)
     self.seq = batch.last_seq
@@ -91,7 +95,7 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
         "R2", "a backup acknowledges batches before they are durable",
         (
             (BackupRole, "_append_batches", _acknowledge_early),
-            (BackupRole, "_acknowledgeable_position", _acknowledgeable_undurable),
+            (BackupRole, "_acknowledgeable_position", _position_ignoring_durability),
         ),
     ),
     "no epoch fence": Mutant(
@@ -100,7 +104,7 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     ),
     "hash not checked": Mutant(
         "R2", "chains are compared by sequence number alone",
-        ((BackupRole, "on_beacon", _match_by_number), (PrimaryRole, "_record_ack", _count_by_number)),
+        ((BackupRole, "on_beacon", _match_by_seq_only), (PrimaryRole, "_record_ack", _count_ack_by_seq_only)),
     ),
     "forgetful disk mended": Mutant(
         "R2", "a backup that lost acknowledged batches is silently repaired and stays in sync",
@@ -108,7 +112,10 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     ),
     "acknowledgement of any epoch": Mutant(
         "R1", "acknowledgements are matched by sequence number alone, regardless of their epoch",
-        ((Replica, "_primary_role_for", _count_any_epoch), (PrimaryRole, "_record_ack", _count_by_number)),
+        (
+            (Replica, "_primary_role_for", _count_acks_of_any_epoch),
+            (PrimaryRole, "_record_ack", _count_ack_by_seq_only),
+        ),
     ),
     "late repair answer": Mutant(
         "R8", "a reply to an earlier fetch is accepted for the current one",
@@ -116,14 +123,14 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     ),
     "cut batch read from the log": Mutant(
         "R8", "truncated batches remain visible until the truncation is durable",
-        ((BatchChain, "_batch_ending_at", _ending_at_as_logged),),
+        ((BatchChain, "_batch_ending_at", _find_batch_ignoring_truncation),),
     ),
     "write counted beyond a cut": Mutant(
         "R8", "a write issued before a truncation marks positions after it as durable",
         ((DataNode, "truncate_after", _truncate_chain_only),),
     ),
     "partial batch applied": Mutant(
-        "R2", "the last event of a batch is not applied", ((Fold, "apply", _apply_part),)
+        "R2", "the last event of a batch is not applied", ((Fold, "apply", _apply_all_but_last_event),)
     ),
 }  # fmt: skip
 """The log-chain mutants, by name."""

@@ -18,7 +18,7 @@ _step = Witness.step
 def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
     self._send_leaving(successor)
     assert self.leading is not None
-    self.leading.stay()
+    self.leading.cancel_handover()
 
 
 def _accept_any_leaving(self: Replica, leaving_message: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
@@ -27,7 +27,7 @@ def _accept_any_leaving(self: Replica, leaving_message: Leaving, sender: str, no
         self._try_promotion(now)
 
 
-def _silence_in_any_epoch(self: Witness, message: Message, now_us: int) -> list[WitnessEffect]:
+def _accept_leaving_of_any_epoch(self: Witness, message: Message, now_us: int) -> list[WitnessEffect]:
     if isinstance(message, Leaving) and self.register is not None:
         message = message._replace(epoch=self.register.epoch)
     return _step(self, message, now_us)
@@ -47,7 +47,7 @@ LEAVING_MUTANTS: dict[str, Mutant] = {
     ),
     "leaving of an older epoch": Mutant(
         "R11", "a Leaving message from an earlier epoch is accepted in the current one",
-        ((Replica, "_on_leaving", _accept_any_leaving), (Witness, "step", _silence_in_any_epoch)),
+        ((Replica, "_on_leaving", _accept_any_leaving), (Witness, "step", _accept_leaving_of_any_epoch)),
     ),
     "heir not asked again": Mutant(
         "R11", "the successor is chosen by acknowledgements of writes that its disk has since lost",

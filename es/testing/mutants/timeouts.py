@@ -61,7 +61,7 @@ def _lease_from_arrival(self: PrimaryRole, ack: BeaconAck, now: ClockReading) ->
     _on_beacon_ack(self, ack._replace(sent_us=now.boot_us), now)
 
 
-def _lease_of(self: PrimaryRole, required_members: Collection[Member], now_us: int) -> bool:
+def _has_leases_of(self: PrimaryRole, required_members: Collection[Member], now_us: int) -> bool:
     lease_cutoff_us = now_us - self.node.timing.lease_us
     beacons = {member: peer.beacon_us for member, peer in self.peers.items()}
     backups = [member for member in required_members if member != self.node.me]
@@ -70,10 +70,10 @@ def _lease_of(self: PrimaryRole, required_members: Collection[Member], now_us: i
 
 def _read_without_pending(self: PrimaryRole, now_us: int) -> bool:
     assert self.node.register is not None
-    return _lease_of(self, self.node.register.in_sync, now_us)
+    return _has_leases_of(self, self.node.register.in_sync, now_us)
 
 
-def _emit_in_a_stall(self: PrimaryRole, now: ClockReading) -> None:
+def _emit_beacon_while_stalled(self: PrimaryRole, now: ClockReading) -> None:
     node = self.node
     assert node.register is not None
     self._next_beacon_us = now.boot_us + node.timing.beacon_us
@@ -90,7 +90,7 @@ def _never_stalled(self: DataNode, now_us: int) -> bool:  # noqa: ARG001 - patch
     return False
 
 
-def _always_old(self: FrozenLoopIteration, source: str, now_us: int) -> bool:  # noqa: ARG001 - patched signature
+def _always_use_stale_clock(self: FrozenLoopIteration, source: str, now_us: int) -> bool:  # noqa: ARG001 - patched signature
     return True
 
 
@@ -137,13 +137,18 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     ),
     "clock read once a turn": Mutant(
         "R7", "input drained after a freeze is processed with the clock reading from before it",
-        ((FrozenLoopIteration, "is_old_for", _always_old),),
+        ((FrozenLoopIteration, "uses_stale_clock", _always_use_stale_clock),),
     ),
     "speaks while stalled": Mutant(
         "R9", "a primary whose disk hangs keeps sending beacons and heartbeats",
-        ((PrimaryRole, "_emit_beacon", _emit_in_a_stall), (Replica, "speaks", _send_unless_halted)),
+        (
+            (PrimaryRole, "_emit_beacon", _emit_beacon_while_stalled),
+            (Replica, "may_send_heartbeats", _send_unless_halted),
+        ),
     ),
-    "stall never noticed": Mutant("R9", "slow writes are never detected", ((DataNode, "stalled", _never_stalled),)),
+    "stall never noticed": Mutant(
+        "R9", "slow writes are never detected", ((DataNode, "is_disk_stalled", _never_stalled),)
+    ),
     "outage never extended": Mutant(
         "R13", "outages are never logged, so holds expire during them",
         ((PrimaryRole, "_schedule_extension", _skip_extension),),

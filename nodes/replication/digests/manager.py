@@ -174,7 +174,7 @@ class DigestManager:
         if own_digest is None:
             return
         self._confirm_agreed_digest()
-        differing, outliers = comparer.differing(), comparer.outliers()
+        differing, outliers = comparer.differing_peers(), comparer.outliers()
         self.status = {
             "seq": own_digest.seq,
             "digest": own_digest.digest.hex(),

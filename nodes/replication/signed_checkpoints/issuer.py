@@ -19,8 +19,8 @@ from es.log.signed_checkpoint import (
     Checkpoint,
     SignedCheckpoint,
     checkpoint_at,
-    contradiction,
     encode,
+    find_contradiction,
     is_signed_by,
     sign,
 )
@@ -138,7 +138,7 @@ class CheckpointIssuer:
     def _check(self, signed_checkpoint: SignedCheckpoint) -> None:
         if signed_checkpoint == self._newest:
             return
-        problem = contradiction(self._log, signed_checkpoint.checkpoint)
+        problem = find_contradiction(self._log, signed_checkpoint.checkpoint)
         if problem is None:
             return
         if not is_signed_by(signed_checkpoint, self._keys.of(self._name)):
@@ -171,7 +171,7 @@ class CheckpointIssuer:
         last_permanent = self._last_own(self._history())
         newest = max((self._last_own(self._heads()), last_permanent), key=lambda candidate: _head(candidate).seq)
         for candidate in (last_permanent, newest):
-            if candidate is not None and (problem := contradiction(self._log, candidate.checkpoint)):
+            if candidate is not None and (problem := find_contradiction(self._log, candidate.checkpoint)):
                 raise LogContradicted(self._contradiction_message(problem, "of its own"))
         return last_permanent, newest
 

@@ -53,7 +53,7 @@ class SnapshotFiles(NamedTuple):
         or RestoreFailed, after which the projection must be discarded.
         """
         snapshot = self.read(projection)
-        if not snapshot.is_of(log):
+        if not snapshot.belongs_to(log):
             raise SnapshotUnusable("the snapshot belongs to another log")
         if not compare:
             restore(projection, snapshot)

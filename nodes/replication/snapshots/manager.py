@@ -19,7 +19,7 @@ from typing import Final
 
 from es.codec import Batch
 from es.errors import LogDamaged, LogError
-from es.file_descriptors import with_reserve
+from es.file_descriptors import call_with_spare_descriptors
 from es.log.base import EventLog
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import RestoreFailed, Snapshot, SnapshotUnusable
@@ -77,7 +77,7 @@ class SnapshotManager:
         try:
             snapshot = self._files().read(self._fold())
             log = datadir.open_log(self._config, self._server, from_seq=snapshot.seq + 1)
-            if snapshot.is_of(log):
+            if snapshot.belongs_to(log):
                 self._seq = snapshot.seq
                 Thread(target=self._verify_all, name="log-verifier", daemon=True).start()
                 return log
@@ -197,7 +197,7 @@ class SnapshotManager:
         with memory_file() as file:
             pickle.dump(job, file)
             file.seek(0)
-            return with_reserve(lambda: subprocess.Popen(command, stdin=file))
+            return call_with_spare_descriptors(lambda: subprocess.Popen(command, stdin=file))
 
     def _reap(self, process: subprocess.Popen[bytes]) -> None:
         status = process.poll()

@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from es.durable_files import flush_directory, naming
+from es.durable_files import attach_path_to_errors, flush_directory
 from es.errors import EsError
 from es.file_descriptors import open_file
 from nodes.config.cluster import Programs
@@ -165,7 +165,7 @@ def load(directory: Path) -> ProgramRegistry:
 def save(directory: Path, content: str) -> None:
     """Replace the registry file atomically and durably. Raises OSError, which names the file."""
     path, temporary_path = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
-    with naming(path):
+    with attach_path_to_errors(path):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with open(temporary_path, "w", encoding="utf-8", opener=open_file) as file:
             file.write(content)
@@ -184,7 +184,7 @@ def save_changes(directory: Path, programs: ProgramRegistry) -> None:
     if not (appends and path.exists()):
         save(directory, programs.to_json() if appends else content)
         return
-    with naming(path), open(path, "a", encoding="utf-8", opener=open_file) as file:
+    with attach_path_to_errors(path), open(path, "a", encoding="utf-8", opener=open_file) as file:
         file.write(content)
         file.flush()
         os.fsync(file.fileno())

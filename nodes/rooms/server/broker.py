@@ -19,7 +19,7 @@ from typing import Any, Final
 
 import zmq
 
-from es.file_descriptors import with_reserve
+from es.file_descriptors import call_with_spare_descriptors
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, drain
@@ -227,10 +227,12 @@ class Broker:
     def _start(self, slot: WorkerSlot, now: ClockReading) -> None:
         slot.started_us = now.boot_us
         command = [sys.executable, "-m", "nodes.rooms.server.codec_worker", self._endpoint, str(os.getpid())]
-        slot.exit_pipe, write_end = with_reserve(os.pipe)
+        slot.exit_pipe, write_end = call_with_spare_descriptors(os.pipe)
         fds = write_end, self._directory_fd
         try:
-            slot.popen = with_reserve(lambda: subprocess.Popen(command, stdin=subprocess.DEVNULL, pass_fds=fds))
+            slot.popen = call_with_spare_descriptors(
+                lambda: subprocess.Popen(command, stdin=subprocess.DEVNULL, pass_fds=fds)
+            )
         finally:
             os.close(write_end)
         self._loop.register(slot.exit_pipe, partial(self._on_death, slot))

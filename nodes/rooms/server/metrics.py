@@ -226,7 +226,7 @@ class ServerMetrics(Collector):
             value=self.other_names,
         )
         primary_role = self._replica.leading
-        waiting = 0 if primary_role is None else primary_role.waiting
+        waiting = 0 if primary_role is None else primary_role.unanswered_count
         yield GaugeMetricFamily("aulario_inflight", "Requests without an answer yet.", value=waiting)
         application = self._replica.node.fold.machines[machine.NAME]
         assert isinstance(application, RoomsMachine)

@@ -20,7 +20,7 @@ import zipfile
 from pathlib import Path
 from typing import IO, Final
 
-from es.durable_files import naming
+from es.durable_files import attach_path_to_errors
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 
 FORMAT: Final = 1
@@ -35,7 +35,10 @@ def pack(contents: Path, path: Path) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
     partial = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
-        with naming(path), open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+        with (
+            attach_path_to_errors(path),
+            open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file,
+        ):
             archive_offset = file.write(_header("0" * 64))
             with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
                 for member in sorted(contents.rglob("*")):

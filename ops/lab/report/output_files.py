@@ -8,7 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
-from es.durable_files import naming
+from es.durable_files import attach_path_to_errors
 from ops.config.directory import write_whole
 from ops.lab.report import tables
 from ops.lab.report.html_page import page
@@ -47,5 +47,5 @@ def _usage_rows(usage: Iterable[Mapping[str, Any]]) -> Iterable[Sequence[Any]]:
 
 
 def _write_csv(path: Path, columns: Sequence[str], rows: Iterable[Sequence[Any]]) -> None:
-    with naming(path), path.open("w", encoding="utf-8", newline="") as file:
+    with attach_path_to_errors(path), path.open("w", encoding="utf-8", newline="") as file:
         write_csv(file, columns, rows)

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from es.durable_files import naming
+from es.durable_files import attach_path_to_errors
 from ops.config.directory import write_whole
 from projections.rooms.history.latency import FinalReply
 
@@ -124,7 +124,7 @@ def write_run(directory: Path, run: RunRecord, replies: Iterable[FinalReply]) ->
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
     write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
-    with naming(path), path.open("w", encoding="utf-8", newline="") as file:
+    with attach_path_to_errors(path), path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file, lineterminator="\n")
         rows.writerow(FinalReply._fields)
         rows.writerows(replies)

@@ -71,7 +71,7 @@ class ChatLoad(RetryingClients):
         name, number, command = waiter
         if answer.code == "OK":
             self._record(command.request, answer)
-        self.answered(name, number, node)
+        self.record_answer(name, number, node)
 
     def _record(self, request: Request, answer: RegistryAnswer) -> None:
         if isinstance(request, CreateUser) and request.user.startswith("own-"):

@@ -43,7 +43,7 @@ class DirectoryLoad(RoomsLoad):
     def start(self, cluster: SimulatedCluster) -> None:
         super().start(cluster)
         for client in self.interfaces.values():
-            cluster.after(self.random.randint(0, 300_000), self._continue_script, client, None)
+            cluster.call_later(self.random.randint(0, 300_000), self._continue_script, client, None)
 
     def idle(self) -> bool:
         return super().idle() and all(client.command is None for client in self.interfaces.values())
@@ -64,7 +64,7 @@ class DirectoryLoad(RoomsLoad):
         if client.number == number and client.command is not None:
             self.outcomes[type(change).__name__, answer.code or answer.status] += 1
             client.target, client.command = node, None
-            self.cluster.after(self.random.randint(*THINK_US), self._continue_script, client, answer)
+            self.cluster.call_later(self.random.randint(*THINK_US), self._continue_script, client, answer)
 
     def _continue_script(self, client: SimulatedClient, answer: Any) -> None:
         if not self.stopped:

@@ -109,7 +109,7 @@ class EndToEndLoad:
                 rival = SimulatedProgram(f"{name}, rival", faculty, encoding, AdaptiveTimeout(*LIMIT_US), request)
                 program = SimulatedProgram(name, faculty, encoding, AdaptiveTimeout(*LIMIT_US), request, rival)
                 self.programs.append(program)
-                cluster.after(self.random.randint(*THINK_US), self._begin, program)
+                cluster.call_later(self.random.randint(*THINK_US), self._begin, program)
         self._plan_fault()
 
     def stop(self) -> None:
@@ -148,7 +148,7 @@ class EndToEndLoad:
         )  # fmt: skip
         self._ask(program)
         if rng.random() < RIVALS:
-            self.cluster.after(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
+            self.cluster.call_later(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
 
     def _ask(self, program: SimulatedProgram) -> None:
         program.is_done = False
@@ -173,7 +173,7 @@ class EndToEndLoad:
         self.waiting[program.peer] = program
         faculty = program.faculty
         self.network.send(program.name, faculty.name, faculty.on_request, program.peer, retry_state.payload)
-        self.cluster.after(max(until_us - now_us, 0), self._time_out, program, retry_state, program.connections)
+        self.cluster.call_later(max(until_us - now_us, 0), self._time_out, program, retry_state, program.connections)
 
     def _time_out(self, program: SimulatedProgram, retry_state: RequestRetryState, connection: int) -> None:
         if program.retry_state is retry_state and program.connections == connection:
@@ -196,7 +196,7 @@ class EndToEndLoad:
         if program.rival is None:
             program.is_done = True
         else:
-            self.cluster.after(self.random.randint(*PAUSE_US), self._ask, program)
+            self.cluster.call_later(self.random.randint(*PAUSE_US), self._ask, program)
 
     def _on_reply(self, program: SimulatedProgram, reply: ProgramReply) -> None:
         program.retry_state = None
@@ -209,13 +209,15 @@ class EndToEndLoad:
         is_in_doubt = ((program.faculty.id, response.transaction_id), program.request) in self.journal.in_doubt
         chance = rng.random()
         if response.status == UNKNOWN or (response.status == UNAVAILABLE and (is_in_doubt or chance < 0.5)):
-            self.cluster.after(rng.randint(*PAUSE_US), self._ask, program)
+            self.cluster.call_later(rng.randint(*PAUSE_US), self._ask, program)
             return
         program.is_done = True
         next_step: Callable[[SimulatedProgram], None] = self._begin
         if response.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
             next_step = self._repeat if chance < 0.2 else self._send_conflict
-        self.cluster.after(rng.randint(*(PAUSE_US if response.status == UNAVAILABLE else THINK_US)), next_step, program)
+        self.cluster.call_later(
+            rng.randint(*(PAUSE_US if response.status == UNAVAILABLE else THINK_US)), next_step, program
+        )
 
     def _repeat(self, program: SimulatedProgram) -> None:
         """Send the same request with the same id, which must return the same result."""
@@ -266,7 +268,7 @@ class EndToEndLoad:
     # -- faculty faults
 
     def _plan_fault(self) -> None:
-        self.cluster.after(self.random.randint(*FAULT_US), self._inject_fault)
+        self.cluster.call_later(self.random.randint(*FAULT_US), self._inject_fault)
 
     def _inject_fault(self) -> None:
         if self.cluster.faults is CALM:
@@ -281,7 +283,7 @@ class EndToEndLoad:
         match kind:
             case "crash":
                 faculty.crash(rng.randint(0, EFFECTS_MAX), CRASH_WITHIN_US)
-                self.cluster.after(CRASH_WITHIN_US + rng.randint(*DOWN_US), faculty.start)
+                self.cluster.call_later(CRASH_WITHIN_US + rng.randint(*DOWN_US), faculty.start)
             case "freeze":
                 faculty.freeze(rng.randint(*FROZEN_US))
             case "cut":

@@ -112,6 +112,6 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
         ((RequestRetryState, "_mark_unknown_after_retry", _trust_refusal),)
     ),
     "replaced disk counted": Mutant(
-        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "copies", _copies_of_all),)
+        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "count_copies", _copies_of_all),)
     ),
 }  # fmt: skip

@@ -105,7 +105,7 @@ def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: Transa
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
-        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_expire", _expire_silently),)
+        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_record_timer_events", _expire_silently),)
     ),
     "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(

@@ -64,7 +64,7 @@ class OperatorChangesLoad(RoomsLoad):
     def start(self, cluster: SimulatedCluster) -> None:
         """Start the clients and schedule the operator's first command."""
         super().start(cluster)
-        cluster.after(self.random.randint(*CORRECTION_US), self._correct)
+        cluster.call_later(self.random.randint(*CORRECTION_US), self._correct)
 
     def _ask(self, client: SimulatedClient, command: commands.Command) -> None:
         if isinstance(command, Reserve) and client.command is None and command.fit is None:
@@ -76,7 +76,7 @@ class OperatorChangesLoad(RoomsLoad):
     def _correct(self) -> None:
         if self.stopped:
             return
-        self.cluster.after(self.random.randint(*CORRECTION_US), self._correct)
+        self.cluster.call_later(self.random.randint(*CORRECTION_US), self._correct)
         if self.registrar.command is None:
             self._operator_commands += 1
             makers = self._opening, self._term_dates, self._correction, self._dated_correction
@@ -133,7 +133,7 @@ class OperatorChangesLoad(RoomsLoad):
             return
         client.command = None
         if isinstance(answer, TermChangeResult) and self.random.random() < 0.3:
-            self.cluster.after(self.random.randint(*RETRY_US), self._send_duplicate, client, command)
+            self.cluster.call_later(self.random.randint(*RETRY_US), self._send_duplicate, client, command)
 
     def _send_duplicate(self, client: SimulatedClient, command: commands.Command) -> None:
         if client.command is None and not self.stopped:

@@ -39,8 +39,8 @@ def show_run(
         "schedules_per_s": round(runs / max(seconds, 0.001), 1),
         "commands": totals.commands,
         "faults": totals.faults,
-        "coverage": totals.coverage.figures(),
-        "never_met": totals.coverage.never_met(),
+        "coverage": totals.coverage.format_summary(),
+        "never_met": totals.coverage.uncovered_items(),
         "counts": {**totals.coverage.counts(), "events": dict(sorted(totals.counts.items()))},
     }
     if shrink_result is not None:
@@ -111,8 +111,8 @@ def _show_coverage(totals: SuiteTotals) -> None:
     """
     for name in COUNTS_SHOWN:
         click.echo(f"  {totals.counts[name]:>10} {name}")
-    click.echo(totals.coverage.figures())
-    for group, names in totals.coverage.never_met().items():
+    click.echo(totals.coverage.format_summary())
+    for group, names in totals.coverage.uncovered_items().items():
         if names and totals.schedules > len(LOADS):
             wrapped_names = click.wrap_text("; ".join(names), width=120, initial_indent="  ", subsequent_indent="  ")
             click.echo(f"{group} never covered:\n{wrapped_names}")

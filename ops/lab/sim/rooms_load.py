@@ -68,8 +68,8 @@ class RoomsLoad:
         self.cluster = cluster
         self.journal.checker = cluster.checker
         for client in self.clients:
-            cluster.after(self.random.randint(0, 100_000), self._begin, client)
-        cluster.after(self.random.randint(*TERM_US), self._close_term)
+            cluster.call_later(self.random.randint(0, 100_000), self._begin, client)
+        cluster.call_later(self.random.randint(*TERM_US), self._close_term)
 
     def stop(self) -> None:
         """Stop starting transactions, but finish those in progress."""
@@ -121,7 +121,7 @@ class RoomsLoad:
     def _send(self, client: SimulatedClient) -> None:
         client.attempt += 1
         self.cluster.request(client.target, (client.name, client.number, client.command), NAME, client.command)
-        self.cluster.after(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
+        self.cluster.call_later(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
 
     def _repeat(self, client: SimulatedClient, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
@@ -140,7 +140,7 @@ class RoomsLoad:
         step = self._next_step(client, command, answer)
         delay_us = self.random.randint(*THINK_US)
         if step is None:
-            self.cluster.after(delay_us, self._begin, client)
+            self.cluster.call_later(delay_us, self._begin, client)
         else:
             self._ask(client, step)
 
@@ -171,7 +171,7 @@ class RoomsLoad:
     def _close_term(self) -> None:
         if self.stopped:
             return
-        self.cluster.after(self.random.randint(*TERM_US), self._close_term)
+        self.cluster.call_later(self.random.randint(*TERM_US), self._close_term)
         if self.registrar.command is None:
             term = self.terms.pop(0)
             if len(self.terms) < OPEN_TERMS:

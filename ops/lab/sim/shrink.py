@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from es.testing.fault_profile import RATES, FaultProfile
-from es.testing.mutants import applied
+from es.testing.mutants import apply_mutant
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, run_schedule
 
@@ -47,7 +47,7 @@ def watch(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
     trace: list[str] = []
     fault_numbers: list[int] = []
     failure: ScheduleFailure | None = None
-    with applied(MUTANTS[mutant] if mutant else None):
+    with apply_mutant(MUTANTS[mutant] if mutant else None):
         try:
             run_schedule(schedule, trace, fault_numbers)
         except Exception as error:  # noqa: BLE001 - any exception is a finding
@@ -78,7 +78,7 @@ def shrink(
 
 def _rates(schedule: SeededSchedule) -> list[str]:
     """Return the names of the schedule's nonzero fault rates."""
-    profile = FaultProfile.drawn(schedule.seed).calmed(schedule.calm)
+    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.calm)
     return [rate for rate in RATES if getattr(profile, rate) > 0]
 
 

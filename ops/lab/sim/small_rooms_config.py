@@ -58,5 +58,5 @@ def machine_with_joined_rooms() -> RoomsMachine:
 
 def nothing_held(cluster: SimulatedCluster) -> bool:
     """Return whether no serving primary has rooms on hold for an unanswered proposal."""
-    replicas = [cluster.nodes[name].replica for name in cluster.active()]
+    replicas = [cluster.nodes[name].replica for name in cluster.serving_primaries()]
     return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)

@@ -16,7 +16,7 @@ from es.testing.example_ledger import Ledger
 from es.testing.fault_coverage import NOT_COVERED, FaultCoverage
 from es.testing.fault_profile import FaultProfile
 from es.testing.ledger_workload import LedgerLoad
-from es.testing.mutants import applied
+from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
 from ops.lab.sim.directory_load import DirectoryLoad
@@ -135,7 +135,7 @@ def run_schedule(
     machines, load = LOADS[schedule.load]
     if schedule.one_round_trip:
         load = ONE_ROUND_TRIP_LOADS[schedule.load]
-    profile = FaultProfile.drawn(schedule.seed).calmed(schedule.calm)
+    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.calm)
     return random_schedule.run(
         schedule.seed,
         machines,
@@ -151,7 +151,7 @@ def run_schedule(
 def run_schedules(schedules: Sequence[SeededSchedule], mutant: str | None = None) -> SuiteTotals:
     """Run schedules in order until one fails, and return their totals."""
     totals = NOTHING
-    with applied(MUTANTS[mutant] if mutant else None):
+    with apply_mutant(MUTANTS[mutant] if mutant else None):
         for schedule in schedules:
             try:
                 result = run_schedule(schedule)
@@ -184,7 +184,7 @@ def run_parallel(
 def run_directed(mutant: str | None = None) -> list[ScheduleFailure]:
     """Run all hand-written (directed) schedules and return their failures."""
     failures = []
-    with applied(MUTANTS[mutant] if mutant else None):
+    with apply_mutant(MUTANTS[mutant] if mutant else None):
         for name, script in DIRECTED.items():
             try:
                 play(script)

@@ -24,7 +24,7 @@ class VirtualConnections:
         """Send a message over a one-time connection, with no ordering guarantee."""
         delay_us = self._transit_us(sender, receiver)
         if delay_us is not None:
-            self._cluster.after(delay_us, deliver, *arguments)
+            self._cluster.call_later(delay_us, deliver, *arguments)
 
     def send_in_order(
         self, sender: str, receiver: str, stream: bytes, deliver: Callable[..., None], *arguments: Any
@@ -36,7 +36,7 @@ class VirtualConnections:
         connection = sender, receiver, stream
         now_us = self._cluster.now_us
         arrives_us = self._last_us[connection] = max(now_us + delay_us, self._last_us.get(connection, 0))
-        self._cluster.after(arrives_us - now_us, deliver, *arguments)
+        self._cluster.call_later(arrives_us - now_us, deliver, *arguments)
 
     def _transit_us(self, sender: str, receiver: str) -> int | None:
         cluster = self._cluster
@@ -47,7 +47,7 @@ class VirtualConnections:
         if draw() < faults.loss:
             cluster.counts["lost"] += 1
             return None
-        delay_us = cluster.between(*LINK_US)
+        delay_us = cluster.random_between(*LINK_US)
         if draw() < faults.slow:
-            delay_us += cluster.between(1, faults.slow_ms_max) * 1_000
+            delay_us += cluster.random_between(1, faults.slow_ms_max) * 1_000
         return delay_us

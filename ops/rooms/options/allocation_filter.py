@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from ops.log.log_point import LogPoint
 from ops.rooms.options.default_term import require_term
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
@@ -103,16 +103,16 @@ class AllocationFilter(NamedTuple):
         if not is_owner or not self.search:
             return is_owner
         programs = filter(None, (allocation.program, allocation.asked_as))
-        return contains_text(plain(self.search), programs, allocation.requirements or ANY)
+        return contains_text(fold_for_search(self.search), programs, allocation.requirements or ANY)
 
     def _has_program(self, allocation: Allocation) -> bool:
         """Return whether an allocation belongs to the selected program, by id or by name ignoring case and accents."""
         if self.program is None or self.program == str(allocation.program_id):
             return True
-        wanted_name = plain(self.program)
-        is_cross_listed = any(f"{plain(name)} ".startswith(f"{wanted_name} ") for name in allocation.also)
+        wanted_name = fold_for_search(self.program)
+        is_cross_listed = any(f"{fold_for_search(name)} ".startswith(f"{wanted_name} ") for name in allocation.also)
         return is_cross_listed or wanted_name in {
-            plain(name) for name in (allocation.program, allocation.asked_as) if name
+            fold_for_search(name) for name in (allocation.program, allocation.asked_as) if name
         }
 
 

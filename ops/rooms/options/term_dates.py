@@ -6,7 +6,7 @@ from datetime import date
 
 import click
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.rooms.catalog_file import configured_calendars
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.options.default_term import config_of_log, default_term, require_term
@@ -27,7 +27,7 @@ def date_typed(text: str) -> date:
 
 def break_typed(text: str) -> Break:
     """Parse `DATE[..DATE] NAME`. Raise click.BadParameter."""
-    days, _, name = composed(text).strip().partition(" ")
+    days, _, name = normalize_nfc(text).strip().partition(" ")
     first, is_range, last = days.partition("..")
     term_break = Break(date_typed(first), date_typed(last if is_range else first), name.strip())
     if not term_break.name or term_break.name.startswith(".."):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from es.name_validation import name_fault
+from es.name_validation import find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.faculty_lookup import FacultyResolver
 from projections.rooms.directory.events import FacultiesAdded
@@ -66,6 +66,6 @@ def _why_not_added(config: ClusterConfig, names: Sequence[str]) -> str | None:
             "check that the column lists faculties, not teachers or courses"
         )
     for name in names:
-        if fault := name_fault(name):
+        if fault := find_name_error(name):
             return f"invalid faculty name {name!r}: {fault}"
     return None

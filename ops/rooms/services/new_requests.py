@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from ops.terminal.time_zone import today
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
@@ -66,9 +66,9 @@ def valid_details(pairs: Iterable[tuple[str, str]]) -> NamedTexts:
     details: dict[str, str] = {}
     for typed_name, typed_text in pairs:
         name, text = clean_text(typed_name), clean_text(typed_text)
-        if fault := name_fault(name):
+        if fault := find_name_error(name):
             raise ValueError(f"a detail's name {fault}")
-        if text and (fault := name_fault(text)):
+        if text and (fault := find_name_error(text)):
             raise ValueError(f"the text of {name} {fault}")
         if name in details:
             raise ValueError(f"{name} is given twice")

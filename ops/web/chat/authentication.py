@@ -13,7 +13,7 @@ from typing import Final
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
-from es.name_validation import composed, plain
+from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
@@ -39,7 +39,8 @@ class ChatUserSessions:
         """Return all participants except the room announcement bot, sorted by name. Raises OSError."""
         owners = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
         return sorted(
-            (owner for owner in owners if owner and owner.kind in PERSONS), key=lambda owner: (plain(owner.name), owner)
+            (owner for owner in owners if owner and owner.kind in PERSONS),
+            key=lambda owner: (fold_for_search(owner.name), owner),
         )
 
     def new_code(self, person: Principal) -> str:
@@ -78,7 +79,7 @@ class ChatUserSessions:
         if person is None or person.name is None:
             return ()
         identities = [identity for identity in person.speaks_as if identity.kind in PERSONS]
-        if not identities and (same_name := _parse_person(f"{USER}:{composed(person.name)}")):
+        if not identities and (same_name := _parse_person(f"{USER}:{normalize_nfc(person.name)}")):
             identities = [same_name]
         return [identity for identity in identities if self._has_allowed_key(identity)]
 

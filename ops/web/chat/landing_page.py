@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.keys.principals import Principal
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
@@ -40,7 +40,7 @@ def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     """Return the routes of `/mensajes`."""
 
     def search(query: str) -> Sequence[Principal]:
-        return [person for person in people.everyone() if plain(query) in plain(person.name)]
+        return [person for person in people.everyone() if fold_for_search(query) in fold_for_search(person.name)]
 
     def show(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
         matches = search(query)

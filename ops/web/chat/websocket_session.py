@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.chat.clients import Advertiser, Censor, ChatEvent, User
 from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import ADVERTISER, CENSOR, USER
@@ -189,7 +189,7 @@ class WebSocketSession:
 
     def _sort_groups(self, groups: Iterable[str]) -> Sequence[str]:
         """Sort groups by name, with programs first, because most people come to look up their program's rooms."""
-        return sorted(groups, key=lambda group: (not self._chat_state.rooms.is_program(group), plain(group)))
+        return sorted(groups, key=lambda group: (not self._chat_state.rooms.is_program(group), fold_for_search(group)))
 
     def _show_rooms(self) -> None:
         """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""

@@ -215,7 +215,7 @@ def audit_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = (), *, acro
     observations = list(observed)
     checker = RoomsChecker({observation.seq for observation in observations})
     for batch in batches:
-        checker.broken_by(batch)
+        checker.check_batch(batch)
         if across_terms and not checker.violations:
             checker.violations += (BrokenRule(checker.seq, "double-grant", text) for text in checker.collisions())
         if len(checker.violations) >= VIOLATIONS_MAX:
@@ -249,7 +249,7 @@ class RoomsChecker:
         """
         self._receipt_events: dict[int, _ReceiptEvent] = {}
 
-    def broken_by(self, batch: Batch) -> list[BrokenRule]:
+    def check_batch(self, batch: Batch) -> list[BrokenRule]:
         """Check the next batch, and return the rules that it breaks. They are also added to `violations`."""
         first_new = len(self.violations)
         for entry in batch.entries:

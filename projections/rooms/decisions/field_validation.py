@@ -8,7 +8,7 @@ from functools import lru_cache, partial
 from itertools import chain
 from typing import Any, Final
 
-from es.name_validation import NAME_RULE, is_name, name_fault
+from es.name_validation import NAME_RULE, find_name_error, is_name
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
@@ -125,7 +125,7 @@ def bad_field_reason(field: str) -> str:
 
 def bad_name_reason(field: str, value: str) -> str:
     """Return the error message for a field whose value is not a valid name."""
-    return f"{spoken(field)} {name_fault(value)}"
+    return f"{spoken(field)} {find_name_error(value)}"
 
 
 def conflict_reason(fields: Iterable[str]) -> str:

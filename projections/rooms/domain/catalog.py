@@ -23,7 +23,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 import msgpack
 
 from es.limits import ENTRY_BYTES_MAX
-from es.name_validation import composed, is_name, name_fault
+from es.name_validation import find_name_error, is_name, normalize_nfc
 from projections.rooms.domain.limits import BUILDINGS_MAX, LABELS_MAX, ROOMS_MAX
 
 Row: TypeAlias = tuple[Any, ...]
@@ -451,7 +451,9 @@ def parse_rooms(rows: Iterable[Mapping[str, str]]) -> Catalog:
 
 
 def _parse_room(row: Mapping[str, str]) -> Room | str:
-    room_id, kind, building, seats = (composed((row.get(name) or "").strip()) for name in Room._fields[:PLAIN_FIELDS])
+    room_id, kind, building, seats = (
+        normalize_nfc((row.get(name) or "").strip()) for name in Room._fields[:PLAIN_FIELDS]
+    )
     is_number = seats.isascii() and seats.isdigit() and len(seats) <= 6
     room = Room(room_id, kind, building, int(seats) if is_number else -1)
     return room_fault(room, seats) or room
@@ -461,14 +463,14 @@ def room_fault(room: Room, seats: str | None = None) -> str | None:
     """Return an error message if a room is invalid, otherwise None. `seats` is the capacity as written in the input."""
     for name in ("id", "kind", "building"):
         if not is_name(value := getattr(room, name)):
-            return f"{name} {name_fault(value)}"
+            return f"{name} {find_name_error(value)}"
     if room.kind not in KINDS:
         return f"kind is {room.kind!r}, it must be one of {', '.join(KINDS)}"
     if not 0 <= room.seats <= SEATS_MAX:
         return f"seats is {room.seats if seats is None else seats!r}, it must be a number from 0 to {SEATS_MAX}"
     if len(room.labels) > LABELS_MAX:
         return f"it has {len(room.labels)} labels, at most {LABELS_MAX} are allowed"
-    return next((f"label {label!r} {name_fault(label)}" for label in room.labels if not is_name(label)), None)
+    return next((f"label {label!r} {find_name_error(label)}" for label in room.labels if not is_name(label)), None)
 
 
 @cache

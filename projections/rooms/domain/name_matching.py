@@ -14,10 +14,10 @@ from unicodedata import normalize
 
 from es.name_validation import NAME_RULE as NAME_RULE
 from es.name_validation import TEXT_CHARS_MAX as TEXT_CHARS_MAX
-from es.name_validation import composed as composed
+from es.name_validation import find_name_error as find_name_error
+from es.name_validation import fold_for_search
 from es.name_validation import is_name as is_name
-from es.name_validation import name_fault as name_fault
-from es.name_validation import plain
+from es.name_validation import normalize_nfc as normalize_nfc
 from projections.rooms.domain.catalog import Catalog, Room
 
 _DASH: Final = re.compile(r" *[-\u2010-\u2015\u2212\u2e3a\u2e3b\u30a0] *")
@@ -37,13 +37,13 @@ _WORDS: Final = re.compile(r"[^\W_]+")
 @lru_cache(maxsize=4_096)
 def spelling(name: str) -> str:
     """Normalize a name, removing differences in case, accents, spacing, dash characters and leading zeros."""
-    words = " ".join(plain(normalize("NFKC", name)).split())
+    words = " ".join(fold_for_search(normalize("NFKC", name)).split())
     return _LEADING_ZEROS.sub("", _DASH.sub("-", words))
 
 
 def search_key(text: str) -> str:
     """Reduce a text to its letters and digits, without case and accents, so that `bio101` finds `BIO 101`."""
-    return "".join(filter(str.isalnum, plain(text))) or text
+    return "".join(filter(str.isalnum, fold_for_search(text))) or text
 
 
 def without_optional_zeros(name: str) -> str:
@@ -59,7 +59,7 @@ def name_key(name: str) -> str:
 @lru_cache(maxsize=8_192)
 def name_sort_key(name: str) -> tuple[str | int, ...]:
     """Return a natural sort key, which compares numbers by value: 1.2 sorts before 1.13."""
-    return tuple(int(part) if index % 2 else part for index, part in enumerate(_NUMBER.split(plain(name))))
+    return tuple(int(part) if index % 2 else part for index, part in enumerate(_NUMBER.split(fold_for_search(name))))
 
 
 @lru_cache(maxsize=4_096)

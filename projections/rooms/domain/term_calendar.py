@@ -9,7 +9,7 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from es.name_validation import is_name, name_fault
+from es.name_validation import find_name_error, is_name
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,
@@ -115,7 +115,7 @@ class TermCalendar:
             raise InvalidCalendar("breaks", most=BREAKS_MAX, number=len(self.breaks))
         for first, last, name in self.breaks:
             if not is_name(name):
-                raise InvalidCalendar("break_name", day=first, fault=name_fault(name))
+                raise InvalidCalendar("break_name", day=first, fault=find_name_error(name))
             if last < first:
                 raise InvalidCalendar("break_reversed", name=name, first=first, last=last)
             if first < self.first or last > self.last:

@@ -118,7 +118,7 @@ class EventExporter:
 
     def _body(self, entry: LogEntry, ts_us: int) -> Any:
         if entry.application == kernel.APPLICATION:
-            return _to_json_types(kernel.read(entry)._asdict())
+            return _to_json_types(kernel.decode_event(entry)._asdict())
         if entry.application != NAME:
             return _to_json_types(entry.body)
         body = self._rooms_event_body(record_of(entry), entry.request_id, ts_us)

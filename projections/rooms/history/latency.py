@@ -198,7 +198,7 @@ class LatencyReadModel:
         checkpoint.seq, checkpoint.hash = batch.last_seq, batch.hash
 
     def _on_kernel_event(self, entry: LogEntry, batch: Batch) -> None:
-        event = kernel.read(entry)
+        event = kernel.decode_event(entry)
         if isinstance(event, kernel.EpochStarted) and event.cause == "failover":
             seq = batch.first_seq + entry.offset
             self.recoveries.append(

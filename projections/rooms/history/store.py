@@ -199,7 +199,7 @@ class RequestHistory:
     """An alias of `apply`, kept for backward compatibility."""
 
     def _apply_kernel_event(self, entry: LogEntry) -> _Subject:
-        event = kernel.read(entry)
+        event = kernel.decode_event(entry)
         if isinstance(event, kernel.OutageExtended):
             self._extensions.append((self.seq, self._extensions[-1][1] + event.by_us))
         return self._add_note(entry, event._asdict())

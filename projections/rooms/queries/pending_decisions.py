@@ -9,7 +9,7 @@ from datetime import date
 from functools import cache
 from typing import Final, NamedTuple
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.origin import Origin
@@ -157,7 +157,9 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
         weeks = requirements.weeks
         if weeks and requirements.dates and not requirements.origin:
             weeks = 1 << (weeks.bit_length() - 1)
-        keys = [(faculty_id, plain(name), weeks, parameters.classrooms > 0) for name in names_of_row(history, row)]
+        keys = [
+            (faculty_id, fold_for_search(name), weeks, parameters.classrooms > 0) for name in names_of_row(history, row)
+        ]
         for key in denials.keys() & keys:
             replaced_denials = _replaced_denials(history, denials[key], row)
             denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
@@ -202,11 +204,11 @@ def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterat
         return iter(())
     rows = [row for row in history.rows_of_term(term) if row >= first_denial]
     denied_names = {
-        plain(names_of_row(history, row)[0])
+        fold_for_search(names_of_row(history, row)[0])
         for row in rows if history.result[row] == _DENIED
     }  # fmt: skip
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
-    programs = {key for key, name in history.programs.items() if plain(name) in prefixes}
+    programs = {key for key, name in history.programs.items() if fold_for_search(name) in prefixes}
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in programs}
     requester_by_row, parameters, parameter_indexes = history.asker, history.wishes.values, history.wish
     return (

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from projections.rooms.history.store import RequestHistory
 
 
 def known_people(history: RequestHistory) -> list[str]:
     """Return the names of all people and tokens in the log, sorted."""
-    return sorted({attribution.name for attribution in history.attributions.values if attribution.name}, key=plain)
+    return sorted(
+        {attribution.name for attribution in history.attributions.values if attribution.name}, key=fold_for_search
+    )
 
 
 def person_of_event(history: RequestHistory, seq: int) -> str | None:
@@ -21,7 +23,7 @@ def person_of_event(history: RequestHistory, seq: int) -> str | None:
 
 def events_of_person(history: RequestHistory, name: str) -> set[int]:
     """Return the events that a person or token caused. Case and accents are ignored."""
-    spellings = {known for known in known_people(history) if plain(known) == plain(name)}
+    spellings = {known for known in known_people(history) if fold_for_search(known) == fold_for_search(name)}
     return {seq for seq, attribution in history.attributed_events() if attribution.name in spellings}
 
 

@@ -8,7 +8,7 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.history.store import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
@@ -123,10 +123,10 @@ class RequestLifecycle(NamedTuple):
 
 
 def contains_text(search_text: str, programs: Iterable[str], requirements: Requirements) -> bool:
-    """Return whether a `plain` text occurs in a section's names or details. `programs` are its program's spellings."""
+    """Return whether folded text occurs in a section's names or details. `programs` are its program's spellings."""
     names = (section_name(program, requirements.group) for program in programs)
     texts = *names, requirements.name, *requirements.also, *dict(requirements.details).values()
-    return any(search_text in plain(text) for text in texts)
+    return any(search_text in fold_for_search(text) for text in texts)
 
 
 class RequestQuery:
@@ -174,7 +174,7 @@ class RequestQuery:
         rows = history.rows_until(history.seq if before is None else before - 1)
         matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
         if text:
-            matching_rows = filter(self._text_test(plain(text)), matching_rows)
+            matching_rows = filter(self._text_test(fold_for_search(text)), matching_rows)
         return [self._lifecycle(row, today) for row in islice(matching_rows, limit)]
 
     def _text_test(self, search_text: str) -> Callable[[int], bool]:
@@ -193,18 +193,18 @@ class RequestQuery:
         self, rows: int, faculty_ids: Collection[int] | None, program: str | None, term: str | None,
         results: Collection[str] | None,
     ) -> Iterator[int]:  # fmt: skip
-        history, search_text = self._history, plain(program or "")
+        history, search_text = self._history, fold_for_search(program or "")
         codes = {code for code, result in enumerate(RESULTS) if results is None or result in results}
 
         @cache
         def names_of(requester: int) -> tuple[str, str]:
             faculty_id, program_id, asked_as = history.askers.values[requester]
-            return plain(asked_as), plain(history.programs[faculty_id, program_id])
+            return fold_for_search(asked_as), fold_for_search(history.programs[faculty_id, program_id])
 
         @cache
         def is_named(requester: int, group: str, also: tuple[str, ...]) -> bool:
-            suffix = f" {plain(group)}" if group else ""
-            names = (*(name + suffix for name in names_of(requester)), *map(plain, also))
+            suffix = f" {fold_for_search(group)}" if group else ""
+            names = (*(name + suffix for name in names_of(requester)), *map(fold_for_search, also))
             return any(search_text in name for name in names)
 
         is_wanted = history.result[:rows].translate(bytes(code in codes for code in range(256)))

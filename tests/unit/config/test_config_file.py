@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from es.name_validation import composed, is_name
+from es.name_validation import is_name, normalize_nfc
 from es.replication.timing import ORDERS
 from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
 from nodes.config.file import load, render
@@ -254,7 +254,9 @@ def test_omitted_endpoints_are_derived_from_the_base_port(tmp_path: Path) -> Non
     faculties=st.integers(0, 12),
     base_port=st.none() | st.integers(1, 65_336),
     pattern=st.sampled_from([None, "async", "lbb"]),
-    name=st.text(st.characters(categories=["L", "N", "P", "S"]), min_size=1, max_size=40).map(composed).filter(is_name),
+    name=st.text(st.characters(categories=["L", "N", "P", "S"]), min_size=1, max_size=40)
+    .map(normalize_nfc)
+    .filter(is_name),
     catalog=st.sampled_from([None, Path("/rooms.csv")]),
     engine=st.sampled_from(
         [None, JetStreamConfig(("tls://n:1", "tls://m:1"), "s", 5, Path("/nats.creds"), Path("/ca"))]

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from es.name_validation import composed, is_name
+from es.name_validation import is_name, normalize_nfc
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
@@ -422,7 +422,7 @@ def test_duplicate_rows_count_once_and_conflicting_rows_are_an_error() -> None:
     assert [(problem.about, problem.lines) for problem in result.problems] == [(("'B'",), (3, 5))]
 
 
-NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(composed).filter(is_name).filter(
+NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(normalize_nfc).filter(is_name).filter(
     lambda name: "  " not in name
 )  # fmt: skip
 
@@ -447,7 +447,7 @@ def test_catalog_in_the_old_format_gives_the_same_rooms_in_file_order(
     new_catalog = read_rooms(file.getvalue().encode(), verbatim=True).catalog  # as the configured catalog is read
     assert new_catalog is not None
     assert Catalog.of(new_catalog.rooms).catalog_id == old_catalog.catalog_id
-    assert new_catalog.ids == tuple(composed(row[0]) for row in rows)
+    assert new_catalog.ids == tuple(normalize_nfc(row[0]) for row in rows)
 
 
 def test_building_named_like_a_total_is_not_skipped():

@@ -4,7 +4,7 @@ import pytest
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, encode_batch
 from es.log.base import EMPTY, LogHead, LogWrite
-from es.log.chain_rules import CachedLogState, broken_link, extend, head_of
+from es.log.chain_rules import CachedLogState, find_link_error, head_after_append, head_of
 
 ENTRY = LogEntry(0, "rooms", "Reserved", 1, "faculty:3", "", None)
 HEAD = LogHead(seq=4, epoch=2, hash=b"h" * 32, ts_us=1_000)
@@ -15,8 +15,8 @@ def batch(*, first_seq: int = 5, prev_hash: bytes = HEAD.hash, epoch: int = 2, t
 
 
 def test_next_batch_may_have_the_same_epoch_and_timestamp() -> None:
-    assert broken_link(HEAD, batch()) is None
-    assert extend(HEAD, [batch()]) == head_of(batch()) == LogHead(5, 2, batch().hash, 1_000)
+    assert find_link_error(HEAD, batch()) is None
+    assert head_after_append(HEAD, [batch()]) == head_of(batch()) == LogHead(5, 2, batch().hash, 1_000)
 
 
 @pytest.mark.parametrize(
@@ -30,20 +30,20 @@ def test_next_batch_may_have_the_same_epoch_and_timestamp() -> None:
     ],
 )
 def test_batch_that_breaks_the_chain_is_rejected_with_the_reason(invalid_batch: Batch, reason: str) -> None:
-    problem = broken_link(HEAD, invalid_batch)
+    problem = find_link_error(HEAD, invalid_batch)
     assert problem is not None and reason in problem
     with pytest.raises(AssertionError, match=reason):
-        extend(HEAD, [invalid_batch])
+        head_after_append(HEAD, [invalid_batch])
 
 
 def test_first_batch_must_link_to_the_genesis_hash() -> None:
-    assert broken_link(EMPTY, batch(first_seq=1, prev_hash=GENESIS_HASH)) is None
-    assert broken_link(EMPTY, batch(first_seq=1)) is not None
+    assert find_link_error(EMPTY, batch(first_seq=1, prev_hash=GENESIS_HASH)) is None
+    assert find_link_error(EMPTY, batch(first_seq=1)) is not None
 
 
 def test_write_updates_only_the_fields_it_sets() -> None:
     before = CachedLogState(HEAD, 3, {"promised": b"2"})
-    after = before.after(LogWrite([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
+    after = before.after_write(LogWrite([batch()], commit_seq=5, records=[("register", b"r")]), HEAD)
     assert after == CachedLogState(head_of(batch()), 5, {"promised": b"2", "register": b"r"})
     assert before.records == {"promised": b"2"}
-    assert after.after(LogWrite(), after.head) == after
+    assert after.after_write(LogWrite(), after.head) == after

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from es.log.directory_lock import LOCK_FILE, DirectoryLock, holder_of, is_free
+from es.log.directory_lock import LOCK_FILE, DirectoryLock, is_unlocked, lock_holder_pid
 
 ROOT = Path(__file__).parents[3]
 LOCKING_SCRIPT = (
@@ -36,20 +36,20 @@ def held(directory: Path, *arguments: str) -> Iterator[int]:
 
 
 def test_lock_holder_is_reported_only_while_it_runs(tmp_path: Path) -> None:
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True), "nobody ever held it"
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (None, True), "nobody ever held it"
     with held(tmp_path) as pid:
-        assert (holder_of(tmp_path), is_free(tmp_path)) == (pid, False)
+        assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (pid, False)
     assert (tmp_path / LOCK_FILE).read_text() == f"{pid}\n"
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (None, True)
 
 
 def test_live_pid_in_an_unlocked_lock_file_is_not_a_holder(tmp_path: Path) -> None:
     (tmp_path / LOCK_FILE).write_text(f"{os.getpid()}\n")
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (None, True)
     lock = DirectoryLock(tmp_path)
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (os.getpid(), False)
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (os.getpid(), False)
     lock.release()
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (None, True)
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (None, True)
 
 
 def test_directory_is_not_free_if_its_possible_holder_cannot_be_inspected(
@@ -62,4 +62,4 @@ def test_directory_is_not_free_if_its_possible_holder_cannot_be_inspected(
 
     monkeypatch.setattr(os, "listdir", refuse)
     (tmp_path / LOCK_FILE).write_text(f"{os.getpid()}\n")
-    assert (holder_of(tmp_path), is_free(tmp_path)) == (None, False)
+    assert (lock_holder_pid(tmp_path), is_unlocked(tmp_path)) == (None, False)

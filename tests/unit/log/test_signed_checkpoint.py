@@ -20,9 +20,9 @@ from es.log.signed_checkpoint import (
     Checkpoint,
     SignedCheckpoint,
     checkpoint_at,
-    contradiction,
     decode,
     encode,
+    find_contradiction,
     is_signed_by,
     public_key,
     sign,
@@ -127,35 +127,37 @@ def test_log_agrees_with_a_checkpoint_at_any_batch_end() -> None:
     batches = chain(2, 1, 3)
     for batch in batches:
         checkpoint = checkpoint_at(IDENTITY, head_of(batch))
-        assert contradiction(log_of(batches), checkpoint) is None
-        assert contradiction(log_of(batches), checkpoint._replace(node="b", incarnation="b1")) is None
+        assert find_contradiction(log_of(batches), checkpoint) is None
+        assert find_contradiction(log_of(batches), checkpoint._replace(node="b", incarnation="b1")) is None
 
 
 def test_log_shorter_than_its_own_checkpoint_is_reported_as_truncated() -> None:
     batches = chain(2, 1, 3)
     checkpoint = checkpoint_at(IDENTITY, head_of(batches[-1]))
     truncated_log = log_of(batches[:2])
-    assert contradiction(truncated_log, checkpoint) == (
+    assert find_contradiction(truncated_log, checkpoint) == (
         "the log ends at seq 3, but server a had signed seq 6: the log was truncated or the node was rolled back"
     )
-    assert contradiction(truncated_log, checkpoint._replace(incarnation="a2")) is None, "a new disk may lag"
-    assert contradiction(truncated_log, checkpoint._replace(node="b")) is None, "another node may lag"
+    assert find_contradiction(truncated_log, checkpoint._replace(incarnation="a2")) is None, "a new disk may lag"
+    assert find_contradiction(truncated_log, checkpoint._replace(node="b")) is None, "another node may lag"
 
 
 @pytest.mark.parametrize("node", ["a", "b"])
 def test_diverged_log_contradicts_a_checkpoint_of_any_server(node: str) -> None:
     checkpoint = checkpoint_at(IDENTITY, head_of(chain(2, 1)[-1]))._replace(node=node)
-    message = contradiction(log_of(chain(2, 1, 3, mark="forged")), checkpoint)
+    message = find_contradiction(log_of(chain(2, 1, 3, mark="forged")), checkpoint)
     assert (
         message is not None
         and message.startswith("the log's hash at seq 3 is ")
         and f"server {node} had signed" in message
     )
-    message = contradiction(log_of(chain(1, 4)), checkpoint)
+    message = find_contradiction(log_of(chain(1, 4)), checkpoint)
     assert message is not None and "as the end of a batch, but the log's batch there goes from 2 to 5" in message
 
 
 def test_checkpoint_of_another_cluster_contradicts_the_log() -> None:
     batches = chain(2)
-    message = contradiction(log_of(batches), checkpoint_at(IDENTITY, head_of(batches[-1]))._replace(cluster_id="d"))
+    message = find_contradiction(
+        log_of(batches), checkpoint_at(IDENTITY, head_of(batches[-1]))._replace(cluster_id="d")
+    )
     assert message == "the checkpoint was signed by server a of cluster 'd', but the log belongs to cluster 'c'"

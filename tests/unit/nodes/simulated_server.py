@@ -47,7 +47,7 @@ class SimulatedServers:
         self.cluster.on_answers = self._on_answers
         self.cluster.on_committed = self._on_committed
         self.cluster.run_for(2_000_000)
-        assert self.cluster.in_sync() and self.replica("a").active
+        assert self.cluster.is_in_sync() and self.replica("a").active
 
     def _on_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         self.answers.append(effect)
@@ -68,5 +68,5 @@ class SimulatedServers:
 
     def run(self, call: Any, *arguments: Any) -> None:
         """Run `call(*arguments)` on node `a`, then simulate 100 ms."""
-        self.cluster.run_at("a", lambda _node: call(*arguments))
+        self.cluster.run_on_node("a", lambda _node: call(*arguments))
         self.cluster.run_for(100_000)

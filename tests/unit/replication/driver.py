@@ -32,8 +32,8 @@ from es.replication.messages import (
     Message,
     Register,
     Registered,
-    members,
     sender_of,
+    sorted_members,
 )
 from es.replication.replica import Replica
 from es.replication.timing import Timing
@@ -49,7 +49,7 @@ Kind = TypeVar("Kind")
 
 
 def register(epoch: int, primary: Member, *in_sync: Member, author: str = "") -> Register:
-    return Register(CLUSTER, epoch, primary, members(*in_sync), 1, author)
+    return Register(CLUSTER, epoch, primary, sorted_members(*in_sync), 1, author)
 
 
 class Driver:
@@ -101,7 +101,7 @@ class Driver:
             writes_max -= 1
             persist = self.writes.popleft()
             self.log.write(persist.write)
-            self.collect(self.replica.persisted(persist.serial, self.now))
+            self.collect(self.replica.on_persisted(persist.serial, self.now))
 
     def submit(self, waiter: Any, command: Credit | ReadTotal) -> Any:
         """Submit a command and flush. Return the refusal, if there is one."""

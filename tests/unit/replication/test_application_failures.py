@@ -162,7 +162,7 @@ def test_application_exception_fails_only_the_request_that_caused_it(bug):
 
     assert stored_bodies(driver) == list(answers_by_waiter(driver)) == ["committed", "in flight", "before", "after"]
     assert [answer.seq for answer in driver.answers()] == [seq for seq, _ in notes_of(driver).bodies]
-    assert driver.replica.leading.waiting == 0
+    assert driver.replica.leading.unanswered_count == 0
     [failure] = failures(driver)
     assert "\n" not in failure.message and len(failure.message) < 500
 

@@ -63,7 +63,7 @@ def test_hash_at_returns_a_hash_only_at_batch_ends(chain: BatchChain) -> None:
 
 def test_end_at_or_below_is_the_nearest_batch_end(chain: BatchChain) -> None:
     ends = [EMPTY, *map(head_of, BATCHES)]
-    assert [chain.end_at_or_below(seq) for seq in range(15)] == [ends[min(seq // 3, 4)] for seq in range(15)]
+    assert [chain.boundary_at_or_before(seq) for seq in range(15)] == [ends[min(seq // 3, 4)] for seq in range(15)]
 
 
 def test_batch_at_returns_the_batch_that_contains_the_seq(chain: BatchChain) -> None:
@@ -73,7 +73,7 @@ def test_batch_at_returns_the_batch_that_contains_the_seq(chain: BatchChain) -> 
 
 def test_batches_after_a_seq_are_read_from_disk_and_memory_without_a_gap(chain: BatchChain) -> None:
     for number in range(5):
-        assert list(chain.after(3 * number)) == BATCHES[number:]
+        assert list(chain.batches_after(3 * number)) == BATCHES[number:]
 
 
 @pytest.mark.parametrize("cut", [0, 3, 6, 9, 12])
@@ -83,7 +83,7 @@ def test_truncated_batches_are_hidden_before_the_disk_is_truncated(chain: BatchC
     assert chain.head == (head_of(remaining_batches[-1]) if remaining_batches else EMPTY)
     assert chain.durable.seq <= cut
     assert [chain.hash_at(batch.last_seq) for batch in BATCHES[cut // 3 :]] == [None] * (4 - cut // 3)
-    assert list(chain.after(0)) == remaining_batches
+    assert list(chain.batches_after(0)) == remaining_batches
     assert chain.batch_at(cut + 1) is None
 
 
@@ -97,7 +97,7 @@ def test_batches_appended_after_truncation_replace_those_still_on_disk(chain: Ba
         chain.append(batch)
     ends = {0: GENESIS_HASH} | {batch.last_seq: batch.hash for batch in (*remaining_batches, *new_batches)}
     assert {seq: hash_ for seq in range(15) if (hash_ := chain.hash_at(seq))} == ends
-    assert list(chain.after(0)) == [*remaining_batches, *new_batches]
+    assert list(chain.batches_after(0)) == [*remaining_batches, *new_batches]
     assert chain.batch_at(cut + 4) == new_batches[0]
 
 
@@ -131,20 +131,22 @@ def test_only_durable_and_committed_batches_are_released_from_memory() -> None:
     chain = durable([])
     for batch in BATCHES:
         chain.append(batch)
-    chain.release(committed_seq=12)
+    chain.evict_committed(committed_seq=12)
     assert list(chain.recent) == BATCHES
     chain.log.write(LogWrite(BATCHES[:3]))
     chain.durable = head_of(BATCHES[2])
-    chain.release(committed_seq=7)
+    chain.evict_committed(committed_seq=7)
     assert list(chain.recent) == BATCHES[2:]
-    chain.release(committed_seq=12)
+    chain.evict_committed(committed_seq=12)
     assert list(chain.recent) == BATCHES[3:]
-    assert list(chain.after(0)) == BATCHES
+    assert list(chain.batches_after(0)) == BATCHES
 
 
 def test_fetch_slice_is_limited_in_batches() -> None:
     batches = grow(FETCH_BATCHES_MAX + 10, events=1)
-    assert durable(batches).slice_after(5) == tuple(batch.data for batch in batches[5 : 5 + FETCH_BATCHES_MAX])
+    assert durable(batches).encoded_batches_after(5) == tuple(
+        batch.data for batch in batches[5 : 5 + FETCH_BATCHES_MAX]
+    )
 
 
 def test_fetch_slice_is_limited_in_bytes_but_never_empty(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -153,5 +155,5 @@ def test_fetch_slice_is_limited_in_bytes_but_never_empty(monkeypatch: pytest.Mon
     chain = durable(batches)
     for limit, count in ((1, 1), (size, 1), (2 * size + 10, 2), (10 * size, 5)):
         monkeypatch.setattr("es.replication.batch_chain.FETCH_BYTES_MAX", limit)
-        assert chain.slice_after(0) == tuple(batch.data for batch in batches[:count])
-    assert chain.slice_after(5) == ()
+        assert chain.encoded_batches_after(0) == tuple(batch.data for batch in batches[:count])
+    assert chain.encoded_batches_after(5) == ()

@@ -65,7 +65,7 @@ def test_r18_only_a_fresh_answer_of_a_configured_server_counts(last_answer):
     for message in (answer(A), answer(B), last_answer):
         witness.step(message, 0)
     assert witness.register is None
-    assert witness.bootstrap.missing == ["c"]
+    assert witness.bootstrap.missing_servers == ["c"]
 
 
 def test_r18_server_that_adopts_a_register_after_answering_prevents_the_bootstrap():
@@ -100,7 +100,7 @@ def test_r18_answers_never_replace_a_register():
 def test_r18_new_server_answers_and_reports_what_it_waits_for():
     replica = server()
     assert replica.step(CHALLENGE, WITNESS, NOW) == [SendMessage(WITNESS, answer(A))]
-    assert "first register" in replica.waits_for(NOW)
+    assert "first register" in replica.blocked_reason(NOW)
 
 
 def test_r18_server_with_a_stored_register_does_not_answer():

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from es.replication.commit_point import commit_point, copies
+from es.replication.commit_point import commit_point, count_copies
 from es.replication.messages import Member
 
 ME, B, C = Member("a", "a1"), Member("b", "b1"), Member("c", "c1")
@@ -48,9 +48,9 @@ def test_commit_point_is_the_lowest_seq_that_all_required_members_have(
     ],
 )
 def test_copies_counts_the_nodes_that_acknowledged_the_seq(acked: Mapping[Member, int], count: int) -> None:
-    assert copies(ME, 5, {ME, B, C}, acked) == count
+    assert count_copies(ME, 5, {ME, B, C}, acked) == count
 
 
 @pytest.mark.parametrize(("acked", "count"), [({B: 5}, 1), ({B_WIPED: 5}, 1), ({B: 5, B_WIPED: 9}, 2)])
 def test_node_with_a_replaced_disk_counts_as_at_most_one_copy(acked: Mapping[Member, int], count: int) -> None:
-    assert copies(ME, 5, {ME, B, B_WIPED}, acked) == count
+    assert count_copies(ME, 5, {ME, B, B_WIPED}, acked) == count

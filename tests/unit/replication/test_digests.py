@@ -130,21 +130,26 @@ def comparer_with(servers: str, *digests: StateDigest) -> DigestComparer:
 )
 def test_digests_of_different_points_or_layouts_are_not_compared(other: StateDigest) -> None:
     comparer = comparer_with("ab", digest("a", 1), other)
-    assert (comparer.comparisons, comparer.differing()) == (0, [])
+    assert (comparer.comparisons, comparer.differing_peers()) == (0, [])
 
 
 @pytest.mark.parametrize("order", [1, -1])
 def test_digest_mismatch_counts_once_and_is_cleared_by_the_next_match(order: int) -> None:
     pair = [digest("a", 1), digest("b", 1, "bad")][::order]
     comparer = comparer_with("ab", *pair, *pair, digest("a", 2))
-    assert (comparer.comparisons, comparer.mismatches, comparer.differing(), comparer.outliers()) == (1, 1, ["b"], [])
+    assert (comparer.comparisons, comparer.mismatches, comparer.differing_peers(), comparer.outliers()) == (
+        1,
+        1,
+        ["b"],
+        [],
+    )
     comparer.add(digest("b", 2))
-    assert (comparer.comparisons, comparer.mismatches, comparer.differing()) == (2, 1, [])
+    assert (comparer.comparisons, comparer.mismatches, comparer.differing_peers()) == (2, 1, [])
 
 
 def test_corrected_digest_from_a_peer_clears_the_mismatch() -> None:
     comparer = comparer_with("ab", digest("a", 1), digest("b", 1, "bad"), digest("b", 1))
-    assert (comparer.comparisons, comparer.differing()) == (2, [])
+    assert (comparer.comparisons, comparer.differing_peers()) == (2, [])
 
 
 @pytest.mark.parametrize(

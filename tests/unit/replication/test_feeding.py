@@ -36,7 +36,7 @@ def test_restarted_primary_does_not_pass_old_batches_to_read_models() -> None:
     restarted.fsync()
     assert restarted.replica.active
     assert committed_seqs(restarted) == list(range(old_primary.head_seq + 1, restarted.head_seq + 1))
-    assert not restarted.replica.node.lagging, "no old batches remain to be processed"
+    assert not restarted.replica.node.has_unapplied_commits, "no old batches remain to be processed"
 
 
 def test_backup_passes_only_newly_replicated_batches_to_read_models() -> None:

@@ -92,7 +92,7 @@ def test_r11_successor_takes_over_without_waiting_for_a_timeout() -> None:
     driver.grant_swap()
     driver.fsync()
     assert driver.replica.active
-    assert driver.replica.promotion.cause == "switchover"
+    assert driver.replica.last_promotion_attempt.cause == "switchover"
 
 
 def test_r12_stopping_backup_is_removed_from_in_sync_at_once() -> None:

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from es.codec import BatchBuilder
 from es.replication.clock_reading import ClockReading
-from es.replication.events import APPLICATION, ClockAnomaly, EpochStarted, OutageExtended, read, record
+from es.replication.events import APPLICATION, ClockAnomaly, EpochStarted, OutageExtended, decode_event, encode_event
 from es.replication.log_clock import CLOCK_JUMP_US, LogClock
 from es.replication.messages import Batches, Beacon, Granted, Registered
 from es.replication.timing import SLOW, Timing
@@ -36,7 +36,12 @@ class Deadlines(Ledger):
 
 
 def kernel_events(driver: Driver) -> list[Any]:
-    return [read(entry) for batch in driver.published() for entry in batch.entries if entry.application == APPLICATION]
+    return [
+        decode_event(entry)
+        for batch in driver.published()
+        for entry in batch.entries
+        if entry.application == APPLICATION
+    ]
 
 
 def take_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
@@ -75,7 +80,7 @@ def test_r13_log_time_starts_after_the_last_batch_and_follows_the_boot_clock(
 def test_r13_clock_jump_is_reported_once(jump_us: int, seen_us: int) -> None:
     clock = LogClock.start(0, ClockReading(5, 1_000_000))
     jumped = ClockReading(10, 1_000_005 + jump_us)
-    assert [clock.jump_us(jumped), clock.jump_us(jumped)] == [seen_us, 0]
+    assert [clock.detect_jump_us(jumped), clock.detect_jump_us(jumped)] == [seen_us, 0]
 
 
 @pytest.mark.parametrize("jump_us", [3_600_000_000, -3_600_000_000])
@@ -212,7 +217,7 @@ def test_r13_outage_is_measured_from_the_last_primary_not_a_deposed_one(has_late
     successor_register = register(driver.epoch + 1, B, B, author="b's life")
     driver.deliver(Registered(successor_register, 0))
     builder = BatchBuilder(successor_register.epoch, common_head.seq + 1, common_head.hash, common_head.ts_us + 1)
-    builder.add(APPLICATION, record(EpochStarted("b", ("b",), "failover", 0, 0)))
+    builder.add(APPLICATION, encode_event(EpochStarted("b", ("b",), "failover", 0, 0)))
     batch = builder.seal()
     commit_seq, epoch = batch.last_seq, successor_register.epoch
     driver.deliver(

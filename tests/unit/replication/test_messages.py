@@ -45,8 +45,8 @@ from es.replication.messages import (
     RolledBack,
     StateDigest,
     Unregistered,
-    members,
     pack,
+    sorted_members,
     unpack,
     unpack_register,
 )
@@ -56,7 +56,7 @@ NAMES = st.text(min_size=1, max_size=NAME_CHARS_MAX)
 NUMBERS = st.integers(0, NUMBER_END - 1)
 HASHES = st.binary(min_size=32, max_size=32)
 MEMBERS = st.builds(Member, NAMES, NAMES)
-SETS = st.lists(MEMBERS, max_size=MEMBERS_MAX).map(lambda member_list: members(*member_list))
+SETS = st.lists(MEMBERS, max_size=MEMBERS_MAX).map(lambda member_list: sorted_members(*member_list))
 REGISTERS = st.builds(Register, NAMES, NUMBERS, MEMBERS, SETS, NUMBERS, st.text(max_size=LIFE_CHARS_MAX))
 MESSAGES: st.SearchStrategy[Message] = st.one_of(
     st.builds(Frame, NAMES, NUMBERS, NUMBERS, st.binary(max_size=200)),
@@ -194,7 +194,7 @@ def test_swap_with_the_longest_names_and_largest_times_round_trips() -> None:
     log = MemoryLog(NodeIdentity("c", "n" * NAME_CHARS_MAX, "i" * NAME_CHARS_MAX))
     node = DataNode(log, [], Timing(), ClockReading(latest, latest))
     node.witness_said_us = NUMBER_END - 1
-    node.swap(node.me, (node.me,))
+    node.request_register_swap(node.me, (node.me,))
     [send] = node.out
     assert isinstance(send, SendMessage)
     assert unpack(pack(send.message)) == send.message
@@ -202,4 +202,4 @@ def test_swap_with_the_longest_names_and_largest_times_round_trips() -> None:
 
 def test_members_are_a_sorted_set() -> None:
     first_member, second_member = Member("a", "a1"), Member("b", "b1")
-    assert members(second_member, first_member, second_member) == (first_member, second_member)
+    assert sorted_members(second_member, first_member, second_member) == (first_member, second_member)

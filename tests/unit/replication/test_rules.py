@@ -10,7 +10,7 @@ from es.log.memory import MemoryLog
 from es.replication.backup import FOLLOWED_BATCHES_MAX
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import WITNESS, Halt
-from es.replication.events import EpochStarted, OutageExtended, read, record
+from es.replication.events import EpochStarted, OutageExtended, decode_event, encode_event
 from es.replication.messages import (
     Ack,
     Batches,
@@ -76,7 +76,9 @@ def backup() -> Driver:
 
 def extensions(driver: Driver) -> list[OutageExtended]:
     """Return the log's OutageExtended events."""
-    events = [read(entry) for batch in driver.log.batches() for entry in batch.entries if entry.application == "es"]
+    events = [
+        decode_event(entry) for batch in driver.log.batches() for entry in batch.entries if entry.application == "es"
+    ]
     return [event for event in events if isinstance(event, OutageExtended)]
 
 
@@ -433,11 +435,11 @@ def test_r5_new_primary_serves_only_after_its_first_batch_commits(backup: Driver
     assert backup.replica.active
     assert answers_by_waiter(backup) == {"read": 12}
     [opening_batch] = [batch for batch in backup.published() if batch.epoch == 4]
-    epoch_started = read(opening_batch.entries[0])
+    epoch_started = decode_event(opening_batch.entries[0])
     assert isinstance(epoch_started, EpochStarted)
     assert (epoch_started.primary, epoch_started.in_sync, epoch_started.cause) == ("b", ("b",), "failover")
     assert epoch_started.silence_ms == GRACE_MS
-    assert isinstance(read(opening_batch.entries[1]), OutageExtended)
+    assert isinstance(decode_event(opening_batch.entries[1]), OutageExtended)
     assert opening_batch.prev_hash == tail_batch.hash
 
 
@@ -586,7 +588,7 @@ def test_r8_a_divergent_suffix_is_cut_and_replaced_in_one_write(backup: Driver) 
     backup.deliver(frame(lost_batch))
     backup.fsync()
     builder = BatchBuilder(5, 2, common_batch.hash, lost_batch.ts_us + 1)
-    builder.add("es", record(EpochStarted("a", ("a", "b"), "start", 0, 0)))
+    builder.add("es", encode_event(EpochStarted("a", ("a", "b"), "start", 0, 0)))
     primary_batch = builder.seal()
     backup.deliver(Registered(register(5, A, A, B), 0))
     backup.fsync()
@@ -620,7 +622,7 @@ def test_r8_backup_with_a_full_buffer_fetches_only_after_fsync(backup: Driver) -
 def test_r8_catching_up_backup_fetches_more_right_after_fsync(backup: Driver) -> None:
     builder, batches = BatchBuilder(3, 1, bytes(32), WALL_US), []
     for number in range(FOLLOWED_BATCHES_MAX):
-        builder.add("es", record(EpochStarted("a", ("a", "b"), "start", 0, 0)))
+        builder.add("es", encode_event(EpochStarted("a", ("a", "b"), "start", 0, 0)))
         batches.append(builder.seal())
         builder = BatchBuilder(3, number + 2, batches[-1].hash, WALL_US)
     backup.clear()
@@ -657,7 +659,7 @@ def test_r8_divergence_below_the_commit_point_halts_the_backup(backup: Driver) -
     backup.fsync()
     assert backup.replica.node.commit_seq == 1
     builder = BatchBuilder(4, 1, bytes(32), local_batch.ts_us)
-    builder.add("es", record(EpochStarted("a", ("a",), "start", 0, 0)))
+    builder.add("es", encode_event(EpochStarted("a", ("a",), "start", 0, 0)))
     backup.deliver(Registered(register(4, A, A, B), 0))
     backup.deliver(Batches(CLUSTER, 4, 1, 0, bytes(32), 1, (builder.seal().data,)))
     assert [effect.code for effect in backup.effects if isinstance(effect, Halt)] == ["HISTORY_DIVERGED"]
@@ -675,7 +677,7 @@ def test_r9_primary_pauses_beacons_and_heartbeats_while_its_disk_hangs(primary: 
         primary.tick(BEACON_MS)
     assert primary.beacons() == []
     assert primary.sent(Heartbeat) == []
-    assert not primary.replica.speaks(primary.now)
+    assert not primary.replica.may_send_heartbeats(primary.now)
     primary.fsync()
     primary.tick(2 * BEACON_MS)
     assert len(primary.beacons()) == 1
@@ -699,7 +701,7 @@ def test_r9_a_hanging_disk_does_not_make_the_loop_spin(machine: Ledger) -> None:
     driver.submit("w", Credit("x", 5))
     driver.now_us += TIMING.stall_us + 1
     driver.tick(BEACON_MS)
-    assert driver.replica.deadline(driver.now) == driver.now.next_beat_us(TIMING.beacon_us)
+    assert driver.replica.deadline(driver.now) == driver.now.next_multiple_us(TIMING.beacon_us)
 
 
 def test_r9_halted_node_sends_nothing(backup: Driver) -> None:
@@ -708,7 +710,7 @@ def test_r9_halted_node_sends_nothing(backup: Driver) -> None:
     backup.tick(10 * GRACE_MS)
     backup.deliver(beacon(backup))
     assert backup.effects == []
-    assert not backup.replica.speaks(backup.now)
+    assert not backup.replica.may_send_heartbeats(backup.now)
     assert refusal_code(backup.submit("w", ReadTotal())) == "NOT_ACTIVE"
 
 
@@ -757,7 +759,7 @@ def test_r8_frames_buffered_beyond_a_gap_are_discarded_once_it_is_filled(backup:
     backup.deliver(Batches(CLUSTER, 3, 0, 0, bytes(32), second_batch.last_seq, (first_batch.data, second_batch.data)))
     assert backup.head_seq == second_batch.last_seq
     following = backup.replica.following
-    assert following is not None and following._stash == {}
+    assert following is not None and following._early_batches == {}
 
 
 def test_clean_stop_stores_the_commit_point(primary: Driver) -> None:

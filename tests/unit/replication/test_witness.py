@@ -17,7 +17,7 @@ from es.replication.messages import (
     Registered,
 )
 from es.replication.timing import Timing
-from es.replication.witness import SaveRegister, SendReply, Witness, WitnessEffect, seeded
+from es.replication.witness import SaveRegister, SendReply, Witness, WitnessEffect, rebuild_register
 
 TIMING = Timing()
 NAMES = ("a", "b")
@@ -179,9 +179,9 @@ def test_refused_swap_from_the_primary_still_counts_as_a_sign_of_life() -> None:
 @pytest.mark.parametrize("registers", [(REGISTER, OLDER), (OLDER, REGISTER), (REGISTER, REGISTER)])
 def test_r10_new_witness_is_seeded_from_the_latest_register(registers: tuple[Register, Register]) -> None:
     """The rebuilt register has a new epoch that no node started, so the primary must claim its role again (rule R6)."""
-    assert seeded(registers) == Register("c", 8, A, (A, B), 5, "")
+    assert rebuild_register(registers) == Register("c", 8, A, (A, B), 5, "")
 
 
 def test_r10_conflicting_registers_of_one_epoch_cannot_seed_a_witness() -> None:
     with pytest.raises(ValueError, match=r"two different membership records \(registers\) for epoch 7"):
-        seeded((REGISTER, REGISTER._replace(primary=B, in_sync=(B,)), OLDER))
+        rebuild_register((REGISTER, REGISTER._replace(primary=B, in_sync=(B,)), OLDER))

@@ -41,11 +41,11 @@ class Driver:
 
     def begin_epoch(self, started: kernel.EpochStarted = START) -> None:
         """Commit an EpochStarted event, with which every cluster's log begins."""
-        self._commit([(kernel.APPLICATION, kernel.record(started))])
+        self._commit([(kernel.APPLICATION, kernel.encode_event(started))])
 
     def extend(self, by_us: int) -> None:
         """Commit an outage that extends all deadlines by `by_us`."""
-        self._commit([(kernel.APPLICATION, kernel.record(kernel.OutageExtended(by_us)))])
+        self._commit([(kernel.APPLICATION, kernel.encode_event(kernel.OutageExtended(by_us)))])
 
     def commit(self, application: str, event: Event) -> None:
         """Commit an event that no command caused."""
@@ -86,7 +86,7 @@ def fold(machine: RoomsMachine, batch: Batch) -> None:
     """Apply a batch to the machine, as every node does."""
     for entry in batch.entries:
         if entry.application == kernel.APPLICATION:
-            event = kernel.read(entry)
+            event = kernel.decode_event(entry)
             if isinstance(event, kernel.OutageExtended):
                 machine.extend(event.by_us)
         else:

@@ -53,7 +53,7 @@ def test_each_machine_has_a_different_boot_clock() -> None:
     assert len({reading.boot_us for reading in readings}) == 4
     assert min(reading.boot_us for reading in readings) >= 0
     assert len({reading.wall_us for reading in readings}) == 1, "wall clocks of a calm cluster agree"
-    faulty_cluster = new_cluster(FaultProfile.drawn(SEED))
+    faulty_cluster = new_cluster(FaultProfile.randomized(SEED))
     assert len({faulty_cluster.clock(process).wall_us for process in ("a", "b", WITNESS)}) == 3
 
 
@@ -98,9 +98,9 @@ def test_power_loss_resets_the_boot_clock_but_not_the_wall_clock() -> None:
 def crash_witness_during_save(seed: int) -> tuple[FaultyCluster, int]:
     """Return a cluster whose witness crashed while saving server b's compare-and-swap, and the epoch before it."""
     cluster = new_cluster(seed=seed)
-    cluster.run_until(cluster.in_sync, 2 * SECOND_US, "in sync")
+    cluster.run_until(cluster.is_in_sync, 2 * SECOND_US, "in sync")
     epoch = cluster.register.epoch
-    cluster.crash_witness_saving(down_us=SECOND_US)
+    cluster.crash_witness_during_save(down_us=SECOND_US)
     cluster.crash("a")
     cluster.run_until(lambda: cluster.witness is None, 2 * SECOND_US, "a register to save")
     return cluster, epoch
@@ -115,7 +115,7 @@ def test_witness_crash_during_save_sends_no_reply_and_recovers_from_disk(seed: i
     cluster.run_until(lambda: cluster.witness is not None, 2 * SECOND_US, "the witness is back")
     assert cluster.witness is not None
     assert cluster.witness.register == saved_register
-    cluster.run_until(lambda: cluster.active() == ["b"], 2 * SECOND_US, "b serves")
+    cluster.run_until(lambda: cluster.serving_primaries() == ["b"], 2 * SECOND_US, "b serves")
 
 
 def test_interrupted_witness_save_is_sometimes_kept_and_sometimes_lost() -> None:
@@ -162,10 +162,10 @@ def test_wrong_replica_count_is_an_invariant_violation(copies: int, needed: int,
 
 def test_malformed_message_is_a_violation() -> None:
     cluster = new_cluster()
-    cluster.run_until(cluster.in_sync, 2 * SECOND_US, "in sync")
+    cluster.run_until(cluster.is_in_sync, 2 * SECOND_US, "in sync")
     replica = cluster.nodes["b"].replica
     assert replica is not None
     cluster.checker.on_process_end("b", replica)
-    replica.node.ignore("malformed")
+    replica.node.count_ignored("malformed")
     with pytest.raises(InvariantViolation, match="wire"):
         cluster.crash("b")

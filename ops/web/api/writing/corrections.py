@@ -12,7 +12,7 @@ from uuid import uuid4
 import msgspec
 from msgspec import Meta
 
-from es.name_validation import TEXT_CHARS_MAX, composed
+from es.name_validation import TEXT_CHARS_MAX, normalize_nfc
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
@@ -203,7 +203,7 @@ def _command(
     for change in body.changes:
         room, destination = builder.named(change.room), change.to and builder.named(change.to)
         changes.append(
-            PlacementChange(change.faculty_id, composed(change.transaction_id), room, destination).simplified()
+            PlacementChange(change.faculty_id, normalize_nfc(change.transaction_id), room, destination).simplified()
         )
     closing = builder.close(valid_names("closes", body.closes), move=body.move)
     listed = scope.limit(base, builder.calendar, amends=bool(body.amendments))._replace(
@@ -253,7 +253,7 @@ def _amendments(body: Correction) -> Iterator[commands.Amendment]:
         field = f"amendments[{index}]"
         command = commands.Amendment(
             faculty_id=amendment.faculty_id,
-            transaction_id=composed(amendment.transaction_id),
+            transaction_id=normalize_nfc(amendment.transaction_id),
             seats=amendment.seats,
             hours=parse_hours(f"{field}.hours", amendment.hours),
             weeks=parse_weeks(f"{field}.weeks", amendment.weeks),

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from es.name_validation import ID_MAX, clean_text, composed, name_fault
+from es.name_validation import ID_MAX, clean_text, find_name_error, normalize_nfc
 from ops.rooms.services.new_requests import valid_details
 from ops.web.api.endpoints import Name
 from ops.web.api.problems import bad_field
@@ -39,8 +39,8 @@ Details = Annotated[dict[str, str], Meta(max_length=DETAILS_MAX, description="Te
 
 def valid_name(field: str, text: str) -> str:
     """Return a name in its stored spelling. Raises a 422 for one that the servers would refuse."""
-    name = composed(text) if field == "id" else clean_text(text)  # different ids must stay different
-    if fault := name_fault(name):
+    name = normalize_nfc(text) if field == "id" else clean_text(text)  # different ids must stay different
+    if fault := find_name_error(name):
         raise bad_field(field, fault)
     return name
 

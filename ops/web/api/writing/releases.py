@@ -9,7 +9,7 @@ from uuid import uuid4
 import msgspec
 from msgspec import Meta
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.booking_editor import needs_calendar, release_command
@@ -54,7 +54,7 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
 
     Needs an operator or `faculty:F`. In a running term, meetings before today keep their rooms.
     """
-    api, faculty_id, transaction_id = call.api, path_faculty(call.api, parameters), composed(parameters.id)
+    api, faculty_id, transaction_id = call.api, path_faculty(call.api, parameters), normalize_nfc(parameters.id)
     faculty = principals.faculty(faculty_id)
     principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
     call.require(principal)

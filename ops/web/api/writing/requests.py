@@ -9,7 +9,7 @@ from typing import Annotated, Literal, cast
 import msgspec
 from msgspec import Meta
 
-from es.name_validation import composed
+from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -129,7 +129,7 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
 
     Needs `faculty:F`. The first answer counts; later ones return its result.
     """
-    faculty_id, transaction_id = path_faculty(call.api, parameters), composed(parameters.id)
+    faculty_id, transaction_id = path_faculty(call.api, parameters), normalize_nfc(parameters.id)
     call.require(principals.faculty(faculty_id))
     record = partial(call.record, "answered a proposal", transaction=transaction_id, accept=body.accept)
     response = definite(

@@ -12,12 +12,12 @@ from functools import partial
 from multiprocessing.connection import Connection, Pipe
 from typing import Final, NamedTuple
 
-from es.codec import Batch, decode_batch, stamp_of
+from es.codec import Batch, decode_batch, decode_stamp
 from es.errors import EsError
 from es.log.lmdb_log import DATA_FILE
 from es.log.snapshot import SnapshotUnusable, restore
 from es.machine import UnknownEvent
-from es.process_priority import pause_after
+from es.process_priority import throttle_delay_s
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
@@ -233,7 +233,7 @@ class LogFollower:
                     # Reading the whole log at full speed would slow down the server's requests. Later bursts are
                     # not throttled, or pages would fall further behind for as long as the load lasts.
                     if not update.is_all and self._live_us is None:
-                        self._is_stopping.wait(pause_after(work_s, server.data / DATA_FILE))
+                        self._is_stopping.wait(throttle_delay_s(work_s, server.data / DATA_FILE))
             except (SubprocessKilled, EsError, OSError, CommandExit) as error:
                 return str(error)
         return ""
@@ -278,7 +278,7 @@ class LogFollower:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
         history = self.history
         for data in batches:
-            file_stamp = stamp_of(data)
+            file_stamp = decode_stamp(data)
             if file_stamp.last_seq > history.seq:
                 batch = decode_batch(data)
                 if batch.first_seq == history.seq + 1 and batch.prev_hash == history.hash_of(history.seq):

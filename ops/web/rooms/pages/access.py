@@ -17,7 +17,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, composed, name_fault
+from es.name_validation import clean_text, find_name_error, normalize_nfc
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
@@ -96,7 +96,7 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
 
     def show(request: Request) -> Response:
         _require_operator(request)
-        if not (name := composed(request.query_params.get("persona", ""))):
+        if not (name := normalize_nfc(request.query_params.get("persona", ""))):
             return render(request)
         grants = site_of(request).people.grants.all()
         own = [grant for grant in grants if _is_link_of(grant, name)]
@@ -106,7 +106,7 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
     def change_links(request: Request, form: FormData) -> Response:
         _require_operator(request)
         if "retira" in form:
-            name, selected = composed(str(form["retira"])), form.getlist("revoca")
+            name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
             return _revoke(request, lambda grant: _is_link_of(grant, name) or grant.id in selected)
         if "revoca" in form:
             return _revoke(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
@@ -119,7 +119,7 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
         if role not in (OPERATOR, READER, COORDINATOR):
             raise HTTPException(400)
         errors = {}
-        if name_fault(name) or len(name) > NAME_CHARS_MAX:
+        if find_name_error(name) or len(name) > NAME_CHARS_MAX:
             errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
         elif len(people.grants.all(LINK)) >= LINKS_MAX:
             errors["nombre"] = translate("access.too_many", limit=LINKS_MAX)

@@ -18,7 +18,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -128,7 +128,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             return RedirectResponse(url, 303)
         if pending_correction.origin.panel_url:
             reason = reason or pending_correction.command.reason
-        if name_fault(reason):
+        if find_name_error(reason):
             return RedirectResponse(f"{url}?mal=motivo", 303)
         pending_correction.command = pending_correction.command._replace(reason=reason)
         command = _chosen(pending_correction, form)

@@ -15,7 +15,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -160,7 +160,7 @@ def routes(
         url, seq = form_url(room_map, form, rooms, reason), displayed_seq(form, follower)
         if form.get("actualizar"):
             return RedirectResponse(url, 303)
-        if name_fault(reason):
+        if find_name_error(reason):
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if action_name != MOVE and not form.get("elegida"):
             return RedirectResponse(f"{url}&mal=elegida", 303)

@@ -11,7 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from ops.rooms.services.timetable import closure_notes
 from ops.text.dates import date_in_words, range_in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -211,7 +211,7 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
     found = [subject for subject in subjects if wanted in search_key(f"{subject.name} {subject.title}")]
     matches = [subject for subject in found if search_key(subject.name) == wanted]
     # Names such as `A-11` and `A1-1` differ only in what the search ignores.
-    exact = [subject for subject in matches if plain(subject.name) == plain(text)]
+    exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
     if exact or len(matches) == 1:
         return RedirectResponse(url_of((exact or matches)[0]), 303)
     return page(

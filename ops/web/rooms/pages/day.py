@@ -13,7 +13,7 @@ from urllib.parse import urlencode
 from starlette.requests import Request
 from starlette.responses import Response
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
@@ -138,7 +138,7 @@ def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
     kinds = builder.translate.table("rooms.kinds")
     for room in filter(search.suits, schedule.catalog.offered):
         description = " ".join((room.id, room.building, kinds[room.kind], *room.labels))
-        if plain(search.text) in plain(description) or any(
+        if fold_for_search(search.text) in fold_for_search(description) or any(
             map(builder.is_sought, builder.visible(schedule.in_room(room, context.day).meetings))
         ):
             rooms.append(room)

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -60,7 +60,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             return RedirectResponse(f"/solicitudes/{lifecycle.number}", 303)
         typed_reason = clean_text(str((await form_of(request)).get("motivo", "")))
         reason = typed_reason or translate("dismiss.default_reason")
-        if name_fault(reason):
+        if find_name_error(reason):
             return render(request, lifecycle, reason[:500], translate("dismiss.bad_reason"))
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), reason, dismisses=(key,))

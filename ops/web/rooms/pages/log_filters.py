@@ -8,7 +8,7 @@ from datetime import date
 from typing import Final
 from urllib.parse import urlencode
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from ops.terminal.time_zone import local
 from ops.text.translations import Translations
 from ops.web.rooms.views.localization import KINDS
@@ -101,7 +101,7 @@ class LogFilters:
         text = self.values["aula"]
         if not text or text in self.room_names:
             return text or None
-        similar_names = [name for name in self.room_names if plain(name) == plain(text)]
+        similar_names = [name for name in self.room_names if fold_for_search(name) == fold_for_search(text)]
         if len(similar_names) == 1:
             return similar_names[0]
         self.errors["aula"] = self._translate("log.no_room", room=text[:60])

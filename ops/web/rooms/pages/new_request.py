@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.cells import labels_in
 from nodes.rooms import principals
@@ -245,9 +245,9 @@ def _values(params: Mapping[str, Any]) -> dict[str, str]:
 def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
     """Validate the form, and return the translation key of each field's error, or None for a valid field."""
     errors: dict[str, str | None] = dict.fromkeys(FIELDS)
-    if name_fault(clean_text(values["programa"])):
+    if find_name_error(clean_text(values["programa"])):
         errors["programa"] = "ask.wrong.program"
-    if values["grupo"] and name_fault(clean_text(values["grupo"])):
+    if values["grupo"] and find_name_error(clean_text(values["grupo"])):
         errors["grupo"] = "ask.wrong.group"
     if _weeks(values) is None:
         errors["semanas"] = "ask.wrong.weeks"

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.booking_editor import release_command
@@ -78,7 +78,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         fields = {"motivo": reason[:500]} | ({"elegidas": selections.keep(selected_rooms)} if selected_rooms else {})
         fields |= {WHOLE_TERM_FIELD: "1"} if form.get(WHOLE_TERM_FIELD) else {}
         url = f"{request.url.path}?{urlencode(fields)}"
-        if name_fault(reason):
+        if find_name_error(reason):
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if not selected_rooms and len(lifecycle.rooms) > 1:
             return RedirectResponse(f"{url}&mal=aula", 303)

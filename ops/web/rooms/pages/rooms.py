@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.terminal import time_zone
 from ops.text.dates import limits_in_words, meetings_in_words, weekly_hours
@@ -259,7 +259,7 @@ def _search_query(room_map: RoomMap, map_builder: RoomMapBuilder, search: RoomFi
 
 
 def _room_in(room_map: RoomMap, name: str) -> RoomCell | None:
-    return next((cell for cell in room_map.cells if plain(cell.room.id) == plain(name)), None)
+    return next((cell for cell in room_map.cells if fold_for_search(cell.room.id) == fold_for_search(name)), None)
 
 
 def _detail(

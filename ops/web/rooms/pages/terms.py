@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.rooms.wire.messages import DirectoryRequest
@@ -103,7 +103,7 @@ def routes(
         form, translate = await form_of(request, accepts_file=True), texts_in(request)
         term, file = clean_text(str(form.get("periodo", ""))), await chooser.file_in(request, form)
         show_again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
-        if name_fault(term):
+        if find_name_error(term):
             return await show_again(error=translate("terms.wrong_name"))
         if file is None:
             return await show_again(error=translate("lists.no_file"))

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import Final
 
-from es.name_validation import clean_text, name_fault
+from es.name_validation import clean_text, find_name_error
 from nodes.imports.cells import labels_in
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.new_requests import valid_details, with_days
@@ -151,7 +151,7 @@ class BookingForm:
 
     def _check_texts(self) -> None:
         title, contact = self._values["titulo"], self._values["contacto"]
-        if name_fault(clean_text(title)):
+        if find_name_error(clean_text(title)):
             self.errors["titulo"] = self._translate("book.wrong.title")
             return
         try:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from ops.config.sample_faculties import is_sample_faculty
 from projections.rooms.history.store import RequestHistory
 
@@ -18,5 +18,7 @@ def ordered_faculties(names: Mapping[int, str], history: RequestHistory) -> dict
     if len(samples) == len(names):
         return dict(sorted(names.items()))
     unused_samples = samples - history.faculties.keys()
-    faculty_ids = sorted(names, key=lambda faculty_id: (faculty_id in unused_samples, plain(names[faculty_id])))
+    faculty_ids = sorted(
+        names, key=lambda faculty_id: (faculty_id in unused_samples, fold_for_search(names[faculty_id]))
+    )
     return {faculty_id: names[faculty_id] for faculty_id in faculty_ids}

@@ -16,7 +16,7 @@ from markupsafe import Markup
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from es.name_validation import plain
+from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.single_date import names_date
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
@@ -322,7 +322,7 @@ class RoomFilter(NamedTuple):
 
     def fits(self, cell: RoomCell, title: str) -> bool:
         """Return whether a room matches the search text and the minimum capacity."""
-        is_found = not self.words or plain(self.words) in plain(f"{title}, {cell.room.building}")
+        is_found = not self.words or fold_for_search(self.words) in fold_for_search(f"{title}, {cell.room.building}")
         return is_found and cell.room.seats >= self.seats
 
     def wants(self, cell: RoomCell) -> bool:

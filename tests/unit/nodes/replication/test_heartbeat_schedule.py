@@ -73,9 +73,9 @@ def test_hasten_makes_a_heartbeat_due_at_once(servers: SimulatedServers) -> None
 
 def test_r9_an_active_server_whose_disk_hangs_is_silent(servers: SimulatedServers) -> None:
     schedule, replica = heartbeats(servers, "a"), servers.replica("a")
-    servers.cluster.stall("a", 2_000_000)
+    servers.cluster.stall_disk("a", 2_000_000)
     servers.run(replica.submit, None, NAME, RaiseAlert("OVERLOAD", None), servers.now)
-    servers.cluster.run_until(lambda: not replica.speaks(servers.now), 1_000_000, "a write that hangs")
+    servers.cluster.run_until(lambda: not replica.may_send_heartbeats(servers.now), 1_000_000, "a write that hangs")
     assert replica.active
     assert schedule.due(servers.now) == []
     assert schedule.next_us > servers.now.boot_us

@@ -74,11 +74,11 @@ def test_primary_and_backup_export_their_role_and_position(servers: SimulatedSer
 def test_primary_reports_the_age_of_its_oldest_uncommitted_batch(servers: SimulatedServers) -> None:
     replica = servers.replica("a")
     assert replica.leading is not None
-    assert (replica.uncommitted_us(servers.now), servers.replica("b").uncommitted_us(servers.now)) == (0, 0)
+    assert (replica.commit_wait_us(servers.now), servers.replica("b").commit_wait_us(servers.now)) == (0, 0)
     batch = replica.node.chain.batch_at(1)
     assert batch is not None
     replica.leading.flights.append(InFlightBatch(batch, 1_000, []))
-    assert replica.uncommitted_us(ClockReading(3_001_000, 0)) == 3_000_000
+    assert replica.commit_wait_us(ClockReading(3_001_000, 0)) == 3_000_000
 
 
 def test_backup_lag_is_measured_from_when_it_was_last_caught_up(servers: SimulatedServers, tmp_path: Path) -> None:
@@ -116,7 +116,7 @@ def test_failover_duration_is_exported_by_phase(servers: SimulatedServers, tmp_p
     scraped = ScrapedMetrics(servers, "b", tmp_path)
     servers.cluster.crash("a")
     servers.cluster.run_until(lambda: servers.replica("b").active, 5_000_000, "b serves")
-    promotion = servers.replica("b").promotion
+    promotion = servers.replica("b").last_promotion_attempt
     assert promotion.cause == "failover"
     assert promotion.silence_us >= servers.replica("b").node.timing.grace_us
     scraped.metrics.on_role(BECAME_PRIMARY, ClockReading(promotion.began_us + 30_000, 90_000_000))
@@ -158,7 +158,7 @@ def test_a_restarted_server_reports_the_failover_that_it_missed(servers: Simulat
     cluster.run_until(lambda: servers.replica("b").active, 5_000_000, "b serves")
     outage_s, epoch = (cluster.clock("b").boot_us - crashed_us) / 1e6, servers.replica("b").node.epoch
     cluster.restart("a")
-    cluster.run_until(cluster.in_sync, 5_000_000, "a is in sync")
+    cluster.run_until(cluster.is_in_sync, 5_000_000, "a is in sync")
     cluster.run_for(1_000_000)
     for name in "ab":
         assert failovers_of(recent_failovers[name]) == {epoch: pytest.approx(outage_s, abs=0.06)}, (
@@ -175,7 +175,7 @@ def test_recent_failovers_are_bounded_in_number_and_age(servers: SimulatedServer
     causes = ["failover"] * (FAILOVERS_MAX + 1) + ["switchover", "start", "grow"]
     for epoch, cause in enumerate(causes, 1):
         builder = BatchBuilder(epoch, 1, first_batch.prev_hash, epoch)
-        builder.add(events.APPLICATION, events.record(events.EpochStarted("a", ("a",), cause, 500, 250)))
+        builder.add(events.APPLICATION, events.encode_event(events.EpochStarted("a", ("a",), cause, 500, 250)))
         recent_failovers.on_committed([builder.seal()] * 2, servers.now)
     assert failovers_of(recent_failovers) == dict.fromkeys(range(2, FAILOVERS_MAX + 2), 0.75)
     recent_failovers.expire(ClockReading(0, EXPORTED_FOR_US + FAILOVERS_MAX))
@@ -194,8 +194,10 @@ def test_replay_time_ends_when_the_state_reaches_the_commit_point(servers: Simul
 
 def test_initial_start_is_not_counted_as_a_failover(servers: SimulatedServers, tmp_path: Path) -> None:
     scraped = ScrapedMetrics(servers, "a", tmp_path)
-    assert servers.replica("a").promotion.cause == "start"
-    scraped.metrics.on_role(BECAME_PRIMARY, ClockReading(servers.replica("a").promotion.began_us + 30_000, 0))
+    assert servers.replica("a").last_promotion_attempt.cause == "start"
+    scraped.metrics.on_role(
+        BECAME_PRIMARY, ClockReading(servers.replica("a").last_promotion_attempt.began_us + 30_000, 0)
+    )
     assert scraped.value("rsm_failovers_total", kind="failover") == 0
     assert scraped.value("rsm_failover_seconds_count", phase="promote") == 0
 

@@ -13,7 +13,7 @@ from tests.unit.replication.test_application_failures import BUGS, accept, note,
 
 def depose(driver):
     submit(driver, "w", accept(note()))
-    driver.replica.node.drop_speculation()
+    driver.replica.node.discard_uncommitted_state()
 
 
 def fail_in_evolve(driver):

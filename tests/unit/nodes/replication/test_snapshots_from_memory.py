@@ -70,7 +70,7 @@ class Server:
             snapshot = self.files.read(projection)
             catch_up(projection, self.log, seq)
             assert (snapshot.seq, snapshot.body) == (seq, encode_state(projection))
-            assert snapshot.is_of(self.log)
+            assert snapshot.belongs_to(self.log)
 
     def assert_written_from_the_log(self):
         assert self.snapshots._process.wait() == 0

@@ -60,6 +60,6 @@ def test_snapshot_from_another_build_of_zlib_equals_a_replay(history, tmp_path):
     other_body = msgpack.packb(msgpack.unpackb(body, ext_hook=recompress))
     assert other_body != body
     with opened(store(tmp_path / "log", three_terms()[0].batches)) as log:
-        assert snapshot.is_replayed(snapshot.Snapshot(history.seq, b"", other_body), RequestHistory(), log)
+        assert snapshot.matches_replay(snapshot.Snapshot(history.seq, b"", other_body), RequestHistory(), log)
         altered_body = other_body.replace(b"Biology", b"Zoology")
-        assert not snapshot.is_replayed(snapshot.Snapshot(history.seq, b"", altered_body), RequestHistory(), log)
+        assert not snapshot.matches_replay(snapshot.Snapshot(history.seq, b"", altered_body), RequestHistory(), log)

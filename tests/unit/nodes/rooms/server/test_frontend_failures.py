@@ -21,7 +21,7 @@ def test_unexpected_exception_gets_a_failed_reply_and_keeps_the_earlier_proposal
 
     monkeypatch.setattr(RoomsMachine, method, buggy)
     frontend, failures = SimulatedFrontend(), []
-    frontend.servers.cluster._duties[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
+    frontend.servers.cluster._effect_handlers[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)
     frontend.send(msgpack(SOL))
     frontend.replies()
 

@@ -76,7 +76,7 @@ def test_turn_admits_a_limited_number_of_requests_and_schedules_the_next(fronten
     frontend.core.admit(frontend.servers.now)
     primary_role = frontend.servers.replica("a").leading
     assert primary_role is not None
-    assert TURN_REQUESTS_MAX // 2 < primary_role.waiting <= TURN_REQUESTS_MAX
+    assert TURN_REQUESTS_MAX // 2 < primary_role.unanswered_count <= TURN_REQUESTS_MAX
     assert frontend.core.queues.next_turn_us == frontend.servers.now.boot_us
 
 
@@ -86,7 +86,7 @@ def test_in_flight_requests_are_limited_until_they_are_answered(frontend: Simula
         pass
     primary_role = frontend.servers.replica("a").leading
     assert primary_role is not None
-    assert primary_role.waiting == UNDER_WAY_MAX
+    assert primary_role.unanswered_count == UNDER_WAY_MAX
     frontend.servers.run(lambda: None)
     frontend.deliver_effects()
     assert frontend.core.admit(frontend.servers.now)
@@ -99,9 +99,9 @@ def test_in_flight_count_is_reset_when_the_server_stops_being_primary(frontend: 
     replica = frontend.servers.replica("a")
     primary_role = replica.leading
     assert primary_role is not None
-    assert primary_role.waiting == 3
+    assert primary_role.unanswered_count == 3
     frontend.core.admit(frontend.servers.now)
-    assert primary_role.waiting == 3, "the in-flight limit is reached"
+    assert primary_role.unanswered_count == 3, "the in-flight limit is reached"
     replica.leading = None
     frontend.core.admit(frontend.servers.now)
     assert frontend.metrics.refusals["NOT_ACTIVE"] == 7
@@ -130,7 +130,7 @@ def test_array_decoded_by_a_worker_is_admitted_over_several_turns(frontend: Simu
     frontend.core.admit(frontend.servers.now)
     primary_role = frontend.servers.replica("a").leading
     assert primary_role is not None
-    assert primary_role.waiting < 200
+    assert primary_role.unanswered_count < 200
     frontend.servers.run(frontend.admit)
     frontend.deliver_effects()
     assert [route for route, _ in frontend.replies()] == [b"polite"], "a REQ peer gets all its answers at once"
@@ -146,13 +146,13 @@ def test_queued_requests_of_a_revoked_key_are_dropped(frontend: SimulatedFronten
     frontend.core.admit(frontend.servers.now)
     primary_role = frontend.servers.replica("a").leading
     assert primary_role is not None
-    admitted_count = primary_role.waiting
+    admitted_count = primary_role.unanswered_count
     assert 0 < admitted_count <= TURN_REQUESTS_MAX
     frontend.revoked.add(b"revoked")
     for job in frontend.jobs:
         job()
     frontend.admit()
-    assert primary_role.waiting == admitted_count
+    assert primary_role.unanswered_count == admitted_count
     assert frontend.refused_routes == [b"revoked"] * 3
     assert frontend.core.queues.next_turn_us is None
 

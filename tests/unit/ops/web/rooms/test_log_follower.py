@@ -250,7 +250,7 @@ def test_rendering_pages_does_not_count_as_catch_up_work(
     rendering_s, counted_s = 0, []
     for clock in ("process_time", "thread_time"):
         monkeypatch.setattr(time, clock, lambda: rendering_s)
-    monkeypatch.setattr(module, "pause_after", lambda work_s, _: counted_s.append(work_s) or 0)
+    monkeypatch.setattr(module, "throttle_delay_s", lambda work_s, _: counted_s.append(work_s) or 0)
 
     async def test() -> None:
         nonlocal rendering_s
@@ -272,7 +272,7 @@ def test_a_burst_after_the_first_catch_up_is_applied_without_pauses(
     stored = len(driver.batches)
     while len(driver.batches) < stored + PORTION_BATCHES + 1:
         driver.allocate(f"request {len(driver.batches)}", 1, 0)
-    monkeypatch.setattr(module, "pause_after", lambda work_s, _: pauses.append(work_s) or 0)
+    monkeypatch.setattr(module, "throttle_delay_s", lambda work_s, _: pauses.append(work_s) or 0)
 
     async def test() -> None:
         async with following(config) as (follower, _), asyncio.timeout(WITHIN_S):

@@ -35,7 +35,9 @@ def serve_status(faculty, cluster_id, **fields):
 def start_epoch(site, primary, cause, silence_ms=0, promote_ms=0):
     last = site.campus.batches[-1]
     builder = BatchBuilder(last.epoch + 1, last.last_seq + 1, last.hash, last.ts_us + 1)
-    builder.add(events.APPLICATION, events.record(events.EpochStarted(primary, (), cause, silence_ms, promote_ms)))
+    builder.add(
+        events.APPLICATION, events.encode_event(events.EpochStarted(primary, (), cause, silence_ms, promote_ms))
+    )
     site.campus.batches.append(builder.seal())
     return last.last_seq + 1
 
