@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from es.log.directory_lock import lock_holder_pid
-from nodes.config.cluster import ClusterConfig
+from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_management import allow_key, revoke_keys
 from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
@@ -42,12 +42,7 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     from nodes.replication.datadir import known_servers, save_known
 
     config = next_config(directory)
-    local_servers = [server for server in config.servers if server.data.exists()]
-    if not local_servers:
-        raise CommandExit(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
-    for server in local_servers:
-        if (pid := lock_holder_pid(server.data)) is not None:
-            raise CommandExit(f"server {server.name} is running as process {pid}; stop all servers first", REFUSED)
+    local_servers = _require_stopped_servers(config, directory)
     machine = next((machine for machine in machines_of(config) if machine.has_witness), None)
     if machine is None:
         raise CommandExit(
@@ -77,6 +72,17 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
         echo(f"next: copy {new} to the machine of server {missing_servers[0]}, and run this command there")
     else:
         echo(f"next: make {new} the cluster directory of the new machine, and run `aulario witness --rebuild` there")
+
+
+def _require_stopped_servers(config: ClusterConfig, directory: Path) -> list[ServerConfig]:
+    """Return this machine's servers. Raise CommandExit if there are none, or one is running."""
+    local_servers = [server for server in config.servers if server.data.exists()]
+    if not local_servers:
+        raise CommandExit(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
+    for server in local_servers:
+        if (pid := lock_holder_pid(server.data)) is not None:
+            raise CommandExit(f"server {server.name} is running as process {pid}; stop all servers first", REFUSED)
+    return local_servers
 
 
 def _create_directory(new: Path, config: ClusterConfig, directory: Path, machine: Machine) -> None:

@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from es.name_validation import normalize_nfc
+from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.booking_editor import needs_calendar, release_command
@@ -55,11 +56,7 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
     Needs an operator or `faculty:F`. In a running term, meetings before today keep their rooms.
     """
     api, faculty_id, transaction_id = call.api, path_faculty(call.api, parameters), normalize_nfc(parameters.id)
-    faculty = principals.faculty(faculty_id)
-    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
-    call.require(principal)
-    if parameters.reason is None and principal != faculty:
-        raise bad_field("reason", "an operator must give a reason")
+    principal = _authorize_release(call, faculty_id, parameters.reason)
     reason = "" if parameters.reason is None else valid_name("reason", parameters.reason)
     scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
     term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
@@ -89,6 +86,16 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         return ReleaseResult(transaction_id, "CANCELED", RELEASED, note, [], receipt, None, sections=sections)
     assert booking is not None, "meetings are cancelled only in a known booking"
     return _cancellation(booking, note, receipt, sections)
+
+
+def _authorize_release(call: Call, faculty_id: int, reason: str | None) -> Principal:
+    """Return the faculty if the token acts for it, or else the token's operator. Raises a 403 or 422."""
+    faculty = principals.faculty(faculty_id)
+    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
+    call.require(principal)
+    if reason is None and principal != faculty:
+        raise bad_field("reason", "an operator must give a reason")
+    return principal
 
 
 def _cancellation(

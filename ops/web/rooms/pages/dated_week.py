@@ -73,16 +73,10 @@ def week_page(
         return _search_page(request, history, context)
     name, schedule, week = params[kind], context.schedule, _week_of(context)
     room = next((room for room in schedule.catalog.offered if kind == ROOM and room.id == name), None)
-    nearest_meeting = None
     if room is not None:
-        days = {day: schedule.in_room(room, day) for day in week}
+        days, nearest_meeting = {day: schedule.in_room(room, day) for day in week}, None
     else:
-        requests = () if kind == ROOM else _requests_of(history, kind, name)
-        days = {day: RoomDay(schedule.of_requests(requests, day), ()) for day in week}
-        if not any(context.builder.visible(room_day.meetings) for room_day in days.values()):
-            nearest_meeting = _nearest_meeting(history, context, requests)
-            if nearest_meeting is None:
-                raise HTTPException(404, translate("week.none_such", name=name))
+        days, nearest_meeting = _subject_week(history, context, kind, name, week)
 
     times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
     hours = shown_hours(context.extent.start, context.extent.end, times)
@@ -91,10 +85,6 @@ def week_page(
         for day, room_day in days.items()
         if day.weekday() < context.extent.days or room_day.meetings or day == context.day != context.today
     ]
-    closed_rooms = {part.closure.room for room_day in days.values() for part in room_day.closures}
-    closures: Sequence[str] = ()
-    if closed_rooms and not audience.is_public and schedule.term in history.terms:
-        closures = closure_notes(history, schedule.term, closed_rooms, translate, week[0])
     return page(
         request,
         "rooms/dated_week.html",
@@ -112,7 +102,7 @@ def week_page(
         now_on=partial(now_classes, context.builder.now, hours=hours),
         position=position_classes,
         symbols=SYMBOLS,
-        closures=closures,
+        closures=() if audience.is_public else _week_closure_notes(history, context, days),
         corrections=corrections_for(schedule.term, name) if room else (),
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
@@ -126,6 +116,26 @@ def _week_of(context: ScheduleContext) -> tuple[date, ...]:
     first_weekday = 0 if calendar is None else calendar.week_one.weekday()
     first = context.day - timedelta((context.day.weekday() - first_weekday) % 7)
     return tuple(first + timedelta(offset) for offset in range(7))
+
+
+def _subject_week(
+    history: RequestHistory, context: ScheduleContext, kind: str, name: str, week: Sequence[date]
+) -> tuple[dict[date, RoomDay], date | None]:
+    """Return the days of a course, section or instructor and, if they are empty, its nearest meeting. Raises a 404."""
+    requests = () if kind == ROOM else _requests_of(history, kind, name)
+    days = {day: RoomDay(context.schedule.of_requests(requests, day), ()) for day in week}
+    if any(context.builder.visible(room_day.meetings) for room_day in days.values()):
+        return days, None
+    if (nearest_meeting := _nearest_meeting(history, context, requests)) is None:
+        raise HTTPException(404, context.builder.translate("week.none_such", name=name))
+    return days, nearest_meeting
+
+
+def _week_closure_notes(history: RequestHistory, context: ScheduleContext, days: dict[date, RoomDay]) -> Sequence[str]:
+    closed_rooms = {part.closure.room for room_day in days.values() for part in room_day.closures}
+    if not closed_rooms or context.schedule.term not in history.terms:
+        return ()
+    return closure_notes(history, context.schedule.term, closed_rooms, context.builder.translate, min(days))
 
 
 def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:

@@ -79,12 +79,7 @@ def day_page(
     context = context._replace(builder=builder)
     schedule, day, offered = context.schedule, context.day, context.schedule.catalog.offered
 
-    rooms = _matching_rooms(context, search) if schedule.covers(day) else []
-    other_times: Sequence[OtherTime] = ()
-    if search.free is not None:
-        candidates = {room: schedule.in_room(room, day) for room in rooms}
-        rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
-        other_times = () if rooms else _other_times(request, context, search.free, candidates.values())
+    rooms, other_times = _search_rooms(request, context, search)
     pages = _paginate(rooms)
     number = min(_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.in_room(room, day) for room in pages[number - 1]}
@@ -130,6 +125,18 @@ def day_page(
         terms=map_builder.terms(),
         steps=() if audience.is_public else first_steps(person_of(request), history, map_builder, schedule.term),
     )
+
+
+def _search_rooms(
+    request: Request, context: ScheduleContext, search: DayFilter
+) -> tuple[list[Room], Sequence[OtherTime]]:
+    """Return the rooms that pass all filters and, if none is free in the wanted interval, other times to suggest."""
+    rooms = _matching_rooms(context, search) if context.schedule.covers(context.day) else []
+    if search.free is None:
+        return rooms, ()
+    candidates = {room: context.schedule.in_room(room, context.day) for room in rooms}
+    rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
+    return rooms, () if rooms else _other_times(request, context, search.free, candidates.values())
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
