@@ -58,10 +58,11 @@ def details_in_words(
         yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
     old_details, details = dict(old_requirements.details), dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
+        label = translate.table("request.details").get(name, "").lower() or name
         if name not in details:
-            yield translate("effects.detail_removed", name=name)
+            yield translate("effects.detail_removed", name=label)
         elif details[name] != old_details.get(name):
-            yield translate("effects.detail_set", name=name, text=details[name])
+            yield translate("effects.detail_set", name=label, text=details[name])
 
 
 def times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[str]:

@@ -133,7 +133,7 @@ def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
     for seq in range(1, history.seq, 5):
         expected = set()
         for row in range(history.rows_until(seq)):
-            if not 0 < history.ended[row] <= seq:
+            if not history.ending_at(row, seq):
                 term, is_held = history.terms[history.wish_of(row).term], not 0 < history.answered[row] <= seq
                 for position, _, as_lab in history.placements(row, seq):
                     expected.add((position, row, is_held, as_lab and term.catalog.rooms[position].kind != "lab"))

@@ -241,7 +241,7 @@ def test_history_shows_a_release_and_its_reinstatement(site, browse, term, impor
     content = "Faculty,Course,Hours\n1,Algebra,Tu 10-12\n1,Biology,We 10-12\n"
     import_list(content)
     import_list(content.replace("1,Biology,We 10-12\n", ""), "--release-missing")
-    site.run("undo-import", "--term", term, "--yes")
+    site.run("undo-import", "--yes")
     page = browse(f"/solicitudes?periodo={term}", language="en")
     page.click("Biology")
     assert page.text("h1") == f"Biology in {term}-1"

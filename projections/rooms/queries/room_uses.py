@@ -75,10 +75,14 @@ def past_occupants(
 
 
 def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
-    return [
-        RoomUse(term.name, holder, term.catalog.bits[holder.position], dated_times.times)
-        for holder, dated_times in past_occupants(history, term, seq)
-    ]
+    """Return the past meetings that still block their rooms. The servers free a room that a new list changes."""
+    uses = []
+    for holder, dated_times in past_occupants(history, term, seq):
+        released_seq = history.ending_at(holder.row, seq)
+        later_lists = (list_seq for list_seq in term.relisted_seqs if released_seq < list_seq <= seq)
+        if all(term.catalog_at(later).has_still(holder.position, term.catalog_at(later - 1)) for later in later_lists):
+            uses.append(RoomUse(term.name, holder, term.catalog.bits[holder.position], dated_times.times))
+    return uses
 
 
 def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[TermRoomHistory]:
@@ -102,8 +106,9 @@ def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int
         convert = cache(partial(other_calendar.convert, target=calendar))
         entries: list[tuple[OccupiedRoom | None, int, Times]] = [
             (holder, other_catalog.bits[holder.position], dated_times.times)
-            for holder, dated_times in occupants(history, other, seq, with_past=True)
+            for holder, dated_times in occupants(history, other, seq)
         ]
+        entries += [(use.holder, use.rooms, use.times) for use in past_uses(history, other, seq)]
         entries += [
             (None, 1 << room, occupied(other_calendar, times)) for room, times in other.closures_at(seq).items()
         ]

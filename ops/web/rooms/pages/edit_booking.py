@@ -57,6 +57,8 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         shown_seq = max(displayed_seq(form, follower), lifecycle.number)
         shown = _form_values(booking_of(history, lifecycle.number, shown_seq), translate)
         edited = _edited_values(form, shown, current)
+        # The booking form has one field for both. Until the upgrade is finished, only the title can change.
+        is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
 
         def render(errors: Mapping[str, str], problem: str = "") -> Response:
             return page(
@@ -66,7 +68,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
                 lifecycle=lifecycle,
                 values=current | edited,
                 details=_detail_fields(booking),
-                is_named_by_title=_is_named_by_title(booking),
+                is_named_by_title=is_named_by_title,
                 errors=errors,
                 problem=problem,
                 seq=seq,
@@ -78,8 +80,9 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
             return RedirectResponse(url, 303) if is_posted else render({})
         if outdated := [name for name in edited if current[name] != shown.get(name, "")]:
             return render({name: translate("amend.outdated", value=current[name]) for name in outdated})
+        new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
-            command = editor.change(form_scope(form), **_amendment_values(booking, edited, translate))
+            command = editor.change(form_scope(form), **_amendment_values(booking, new_name | edited, translate))
         except InvalidField as error:
             return render({error.name: error.message})
         except InvalidCorrection as error:
@@ -96,11 +99,6 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
     return [
         Route(f"/solicitudes/{{number:int}}/{name}", edit, methods=["GET", "POST"]) for name in ("cambiar", "horas")
     ]
-
-
-def _is_named_by_title(booking: Booking) -> bool:
-    """Return whether one field stands for both the name and the title, as it does in the booking form."""
-    return display_name(booking.program, booking.requirements) == booking.requirements.title
 
 
 def _detail_fields(booking: Booking) -> dict[str, str]:
@@ -141,15 +139,12 @@ def _amendment_values(booking: Booking, edited: Mapping[str, str], translate: Tr
     """Parse the edited fields to arguments of `BookingEditor.change`. Raises InvalidField."""
     values: dict[str, Any] = {}
     detail_fields = _detail_fields(booking)
-    for field in (NAME, *detail_fields):
+    for field in (*detail_fields, NAME):
         if len(edited.get(field, "")) > TEXT_CHARS_MAX:
             raise InvalidField(field, translate("amend.too_long", most=TEXT_CHARS_MAX))
     if details := sorted((name, edited[field]) for field, name in detail_fields.items() if field in edited):
         values["details"] = tuple(details)
-    name = edited.get(NAME)
-    if name is None and _is_named_by_title(booking):
-        name = edited.get(TITLE) or None
-    if name is not None:
+    if (name := edited.get(NAME)) is not None:
         values["name"] = "" if name == section_name(booking.program, booking.requirements.group) else name
     if enrollment := edited.get(ENROLLMENT):
         if not (enrollment.isdecimal() and len(enrollment) < 9 and 1 <= int(enrollment) <= SEATS_MAX):

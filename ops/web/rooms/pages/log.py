@@ -261,13 +261,14 @@ def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, tr
     for revision in revisions:
         lifecycle = follower.requests.story(revision.request)
         assert lifecycle is not None, "every revision belongs to a request"
+        name = " / ".join(lifecycle.names)
         for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
-            yield f"{lifecycle.called}: {phrase}"
+            yield f"{name}: {phrase}"
         for move in revision.moves:
             if move.to is None and move.when.is_whole:
-                yield translate("log.given_back", program=lifecycle.called, room=move.room)
+                yield translate("log.given_back", program=name, room=move.room)
             else:
-                yield f"{lifecycle.called}: {move_in_words(move, translate)}"
+                yield f"{name}: {move_in_words(move, translate)}"
 
 
 def _term_of(event: LogEvent, follower: LogFollower) -> str | None:
