@@ -180,6 +180,48 @@ def test_freed_room_is_offered_and_the_row_keeps_its_booking(site, browse, term,
     assert site.rows("allocations", "--term", term) == before
 
 
+def test_freed_room_is_offered_in_the_afternoon_although_it_was_taken_that_morning(site, book, browse, term):
+    book("Algebra", "Wed 10-12", "--seats", 90, "--transaction-id", f"algebra-{term}")
+    book("Biology", "Wed 10-12", "--seats", 90, code=1)
+    site.cluster.set_time("2026-10-14 15:00")
+    site.run("release", f"algebra-{term}", "--faculty", 1, "--reason", "ended")
+    page = browse(f"/hoy?periodo={term}", language="en")
+    assert f"{term}-2 is free now" in page.text("#decide")
+    page.click("Find a room")
+    page.click(f"Book {term}-2")
+    assert meetings(page)[0] == f"October 21 10:00–12:00 {term}-2"
+    site.run("audit", "check")
+
+
+def test_afternoon_enrollment_spares_the_mornings_meeting(site, book, term):
+    site.cluster.set_time("2026-10-14 15:00")
+    page = book("Algebra", "Wed 10-12", "--seats", 20)
+    page.click("Edit the booking")
+    page.fill("Enrollment", "50")
+    page.submit()
+    assert "capacity" not in page.text("#effects")
+    apply(page)
+    assert page.text("#meeting").startswith(f"Wednesday, October 21, 10:00–12:00 {term}-2, 100 seats · 50 people")
+    page.click("October 14")
+    assert f"{term}-1, 30 seats · 20 people" in page.text("#meeting")
+
+
+def test_edit_form_explains_its_refusals_and_changes_in_spanish(site, book, browse, term):
+    site.run("term", "dates", term, "--pause", "2026-11-03 Fiesta")
+    for when, new_times, cause in (
+        ("Tue 8-9", "3 nov 8-9", "receso Fiesta"),
+        ("Oct 22 8-9", "vie 8-9", "nuevas fechas"),
+    ):
+        page = browse(book(when.replace(" ", "-"), when).link("Edit the booking")["href"])
+        page.fill("#cuando", new_times)
+        assert page.submit().status == 400
+        assert cause in page.text("[role=alert]")
+    page.fill("#cuando", "")
+    page.fill("#titulo", "Óptica")
+    page.submit()
+    assert page.text("#effects") == "Ahora su título es «Óptica»."
+
+
 def test_other_time_is_booked_and_stays_when_the_list_is_imported_again(site, browse, term, import_list):
     content = "Faculty,Course,Section,Students,Hours\n1,Algebra,A,90,Tu 10-12\n1,Biology,A,90,Tu 10-12\n"
     import_list(content, code=1)

@@ -25,6 +25,7 @@ from projections.rooms.domain.term_calendar import (
     InvalidDates,
     MeetingsOverlap,
     Occurrence,
+    OtherWeekdays,
     TermCalendar,
     parse_date,
     requested_times,
@@ -153,14 +154,17 @@ class BookingEditor:
 
     def restore(self, on: date, start: int | None = None, during: Hours = ()) -> CorrectPlacements:
         """Let a cancelled meeting take place again, or a moved one at its original date, `on`."""
-        if (term_break := self._calendar_with(on).break_on(on)) and self.series and self.series.skips_breaks:
-            raise self.error("in_break", day=on, name=term_break.name)
+        self._require_class_day(on)
         moves = {original: actual for actual, original in self.moved_meetings.items()}
         original = self._choose([*self.cancelled_meetings, *moves], on, start, during, "not_cancelled")
         first, last = sorted((on, moves.get(original, original).day))
         command = self.change(CorrectionScope(first, last), restores=(dated_span_of(original),))
         self.result_of(command)
         return command
+
+    def _require_class_day(self, day: date) -> None:
+        if (term_break := self._calendar_with(day).break_on(day)) and self.series and self.series.skips_breaks:
+            raise self.error("in_break", day=day, name=term_break.name)
 
     def _calendar_with(self, day: date) -> TermCalendar:
         CorrectionScope(day, day).check(self.base.term, self.booking.calendar)
@@ -195,8 +199,14 @@ class BookingEditor:
             scope = date_scope(calendar, command.since, command.first, command.last, command.since_minute)
             scope = scope._replace(times=scope.times & Times.during(command.at)).for_request(old, calendar)
             return amended_or_cancelled(old, command.amendments[0], scope, calendar)
+        except MeetingsOverlap:
+            raise self.error("overlap") from None
+        except OtherWeekdays:
+            raise self.error("needs_dates") from None
         except InvalidDates as error:
-            raise self.error("overlap" if isinstance(error, MeetingsOverlap) else "invalid", problem=error) from None
+            for day, _, _ in command.amendments[0].dates or ():
+                self._require_class_day(parse_date(day))
+            raise self.error("invalid", problem=error) from None
 
     def added_times(self, command: CorrectPlacements) -> Times:
         """Return the meetings that a command adds, and that therefore need a room."""
@@ -273,8 +283,6 @@ class SelectedMeetings(NamedTuple):
         unless they form a weekly pattern, which moves to `weekdays`.
         """
         editor = self.editor
-        if editor.series and editor.series.skips_breaks and (term_break := self.calendar.break_on(new.day)):
-            raise editor.error("in_break", day=new.day, name=term_break.name)
         if not self.includes_later:
             command = self._amend(dates=(dated_span_of(new),))
         elif self.weekdays:

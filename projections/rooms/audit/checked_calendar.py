@@ -71,6 +71,12 @@ class CheckedCalendar:
         """Return the slots that `times` has on a day of the term, counted from midnight."""
         return times >> self._midnight(day) & _WHOLE_DAY
 
+    def begins_on(self, times: int, day: date) -> bool:
+        """Return whether `times` is everything from some time of this day on."""
+        slots = self.on_day(times, day)
+        earlier_slots = (slots & -slots) - 1
+        return bool(slots) and times == self.days(day) & ~(earlier_slots << self._midnight(day))
+
     def dates(self, times: int = EVERYTHING) -> Iterator[date]:
         """Yield the days of the term on which `times` has a slot."""
         days = map(date.fromordinal, range(self.first.toordinal(), self.last.toordinal() + 1))

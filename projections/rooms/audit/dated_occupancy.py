@@ -66,7 +66,7 @@ class DatedOccupancy:
         days = {} if self.calendar is None else {str(day): day for day in self.calendar.dates()}
         if self.calendar is None or released.since not in days:
             self._report("past", f"{name_of(transaction)} is released from a day that is not within its term")
-        elif scope != self.calendar.days(days[released.since]):
+        elif not self.calendar.begins_on(scope, days[released.since]):
             self._report("past", f"{name_of(transaction)} is released for other days than from {released.since} on")
         booking.set_rooms({room: times & ~scope for room, times in booking.rooms.items()})
         booking.is_released = True

@@ -33,6 +33,7 @@ from projections.rooms.domain.series import Series, dated_span_of, days_within, 
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
     Occurrence,
+    OtherWeekdays,
     TermCalendar,
     is_weekly,
     occupied,
@@ -71,16 +72,21 @@ def amended_or_cancelled(
         new = _with_changed_series(old, amendment, scope, calendar)
     new = new._replace(earlier_seats=old.earlier_seats)  # `resolve_dates` clears it, as a new request needs
     if amendment.seats is not None:
-        new = _with_seats(new, amendment.seats, scope)
+        new = _with_seats(new, amendment.seats, scope, calendar)
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
     return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
 
 
-def _with_seats(requirements: Requirements, seats: int, scope: DateScope) -> Requirements:
+def _with_seats(
+    requirements: Requirements, seats: int, scope: DateScope, calendar: TermCalendar | None
+) -> Requirements:
     """Set the enrollment on the days of `scope`."""
-    first = str(scope.first) if scope.first else ""
+    first, now = str(scope.first or ""), scope.now
+    # Enrollments are stored by day, and a meeting that has ended today must keep its own.
+    if calendar and now and scope.first == now.day != scope.last and calendar.days(now.day, now.day) - scope.times:
+        first = str(now.day + timedelta(days=1))
     end = str(scope.last + timedelta(days=1)) if scope.last else _NEVER_ENDS
     old_steps = [*requirements.earlier_seats, (_NEVER_ENDS, requirements.seats)]
     steps = [(end_date, count) for end_date, count in old_steps if end_date < first]
@@ -300,7 +306,7 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
     spans = outside(spans_of(hours), ALWAYS - days)
     meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):
-        raise InvalidDates("the new hours fall on other weekdays than these dates; give the new dates instead")
+        raise OtherWeekdays("the new hours fall on other weekdays than these dates; give the new dates instead")
     if series.pattern and scope.first != scope.last:
         return _with_series(old, series.with_hours(hours, scope.times))
     return _with_replaced_meetings(old, list(map(dated_span_of, meetings)), scope, series.calendar)

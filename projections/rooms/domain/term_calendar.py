@@ -55,6 +55,10 @@ class MeetingsOverlap(InvalidDates):
     """Raised if two meetings of one request would overlap."""
 
 
+class OtherWeekdays(InvalidDates):
+    """Raised if new weekly hours do not fall on the dates that they are meant for."""
+
+
 class InvalidCalendar(InvalidDates):
     """Raised for dates that do not form a calendar. `code` and `values` let a caller write its own message."""
 

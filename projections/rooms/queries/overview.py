@@ -49,11 +49,11 @@ def current_term(history: RequestHistory, today: date, default: str) -> str:
     return next(iter(terms_on(history, today, default)), default)
 
 
-def overview_of(history: RequestHistory, term: str, today: date) -> Overview:
+def overview_of(history: RequestHistory, term: str, today: date, minute: int = 0) -> Overview:
     """Return the overview of an open or closed term. Raises KeyError for any other."""
     availability = Availability.of(history, term)
     return empty_overview(term, availability, today)._replace(
-        pending=pending_decisions(history, term, availability, today),
+        pending=pending_decisions(history, term, availability, today, minute),
         has_requests=history.wishes.has_term(term),
         is_closed=history.terms[term].closed_seq is not None,
     )

@@ -23,6 +23,7 @@ from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
 from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
+from projections.rooms.queries.upcoming import first_remaining_day
 
 NO_ROOM: Final = "no_room"
 SOME_DATES: Final = "no_room_on_some_dates"
@@ -89,8 +90,10 @@ class PendingDecisions(NamedTuple):
     closures: tuple[PendingClosure, ...] = ()
 
 
-def pending_decisions(history: RequestHistory, term: str, availability: Availability, today: date) -> PendingDecisions:
-    """Return what needs a decision from `today` on. Raises KeyError for an unknown term."""
+def pending_decisions(
+    history: RequestHistory, term: str, availability: Availability, today: date, minute: int = 0
+) -> PendingDecisions:
+    """Return what needs a decision from `today` on, at `minute` of that day. Raises KeyError for an unknown term."""
     calendar = availability.calendar
     if history.terms[term].closed_seq is not None or (calendar is not None and today > calendar.last):
         return PendingDecisions()
@@ -111,7 +114,8 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
     sections = []
     for section in upcoming_sections:
         if section.kind in (NO_ROOM, SOME_DATES) and not section.granted:
-            free_mask = free_during(section.when.times & remaining_times)
+            first_day = first_remaining_day(section.when.hours, calendar, today, minute)
+            free_mask = free_during(section.when.times & (calendar.days(first_day) if calendar else ALWAYS))
             section = section._replace(free_rooms=_rooms_for(history, section, availability.catalog, free_mask))
         sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))
     sections.sort(

@@ -8,10 +8,10 @@ between two rooms. Never use these results to answer a question about a past dat
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import date
+from datetime import date, timedelta
 from functools import lru_cache
 
-from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement, times_on
 from projections.rooms.domain.meeting_times import Hours, is_scheduled, is_weekly, scheduled, spans_of, weeks_in
 from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
 from projections.rooms.domain.requested_dates import within
@@ -30,6 +30,14 @@ def searched_hours(hours: Hours, calendar: TermCalendar | None, today: date | No
         return hours
     spans = within(spans_of(hours or WHOLE_DAYS), calendar.days(today))
     return scheduled(spans, bool(hours)) if spans else hours
+
+
+def first_remaining_day(hours: Hours, calendar: TermCalendar | None, today: date, minute: int) -> date:
+    """Return tomorrow if today's meetings have ended by `minute` and later ones remain, and otherwise `today`."""
+    meetings, tomorrow = times_on(Times.of(hours), hours, calendar, today), today + timedelta(days=1)
+    if calendar is None or not meetings or meetings[-1][1] > minute:
+        return today
+    return tomorrow if requested_times(calendar, hours).overlaps(calendar.days(tomorrow)) else today
 
 
 def remaining_request(requirements: Requirements, calendar: TermCalendar | None, today: date) -> Requirements:

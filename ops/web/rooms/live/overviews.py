@@ -35,7 +35,7 @@ class OverviewCache:
         self._overview = lru_cache(CACHED)(self._compute)
         self.day: Callable[[Availability, date], DayAvailability] = lru_cache(CACHED)(Availability.on)
 
-    def get(self, term: str, today: date, frame: str | None = None) -> Overview:
+    def get(self, term: str, today: date, frame: str | None = None, minute: int = 0) -> Overview:
         """Return a term's overview, which is empty if the term is not in the log yet.
 
         A refresh passes the current `frame` of live updates. Without one, the overview includes every event, so that
@@ -44,11 +44,11 @@ class OverviewCache:
         if self._seq != self._history.seq and (frame is None or frame != self._frame):
             self._overview.cache_clear()
             self._seq, self._frame = self._history.seq, frame
-        return self._overview(term, today)
+        return self._overview(term, today, minute)
 
-    def _compute(self, term: str, today: date) -> Overview:
+    def _compute(self, term: str, today: date, minute: int) -> Overview:
         if term in self._history.terms:
-            return overview_of(self._history, term, today)
+            return overview_of(self._history, term, today, minute)
         return empty_overview(term, Availability(self._catalog, self._calendars.get(term)), today)
 
 

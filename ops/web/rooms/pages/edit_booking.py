@@ -83,6 +83,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
             command = editor.change(form_scope(form), **_amendment_values(booking, new_name | edited, translate))
+            editor.result_of(command)  # unlike the servers' refusals, the editor's are translated
         except InvalidField as error:
             return render({error.name: error.message})
         except InvalidCorrection as error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import date
 from functools import partial
 
 from starlette.exceptions import HTTPException
@@ -14,11 +15,10 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest
 from ops.rooms.services.term_dates import calendar_of
 from ops.rooms.services.term_for_import import retry_of_row
-from ops.terminal.time_zone import today
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, wait_for_number
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.booking_advice import offer_key
+from ops.web.rooms.views.booking_advice import first_offered_day, offer_key
 from ops.web.rooms.views.links import request_url
 from ops.web.rooms.views.localization import refused_at
 from ops.web.rooms.views.selected_meeting import requested_lifecycle
@@ -47,11 +47,12 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             raise HTTPException(400)
         # A form that is sent again finds its offer gone, because its own request took the room.
         if not follower.requests.with_id(transaction_id):
-            remedies = shortfall_of(history, denied.number, reason_of(history, denied.number), today()).remedies
+            first_day = first_offered_day(history, denied)
+            remedies = shortfall_of(history, denied.number, reason_of(history, denied.number), first_day).remedies
             remedy = next((remedy for remedy in remedies if offer_key(remedy) == values["oferta"]), None)
             if remedy is None:
                 return RedirectResponse(f"{url}?rechazo=OFFER_GONE", 303)
-            new_request = _request(denied, remedy, calendar_of(history, denied.term, {}), transaction_id)
+            new_request = _request(denied, remedy, calendar_of(history, denied.term, {}), first_day, transaction_id)
             new_request = retry_of_row(history, denied.number, denied.faculty_id, new_request)
             people = site_of(request).people
             note = partial(
@@ -69,10 +70,10 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
 
 
 def _request(
-    denied: RequestLifecycle, remedy: Remedy, calendar: TermCalendar | None, transaction_id: str
+    denied: RequestLifecycle, remedy: Remedy, calendar: TermCalendar | None, first_day: date, transaction_id: str
 ) -> ProgramRequest:
     """Return the request for a denied section's remaining meetings, changed as the remedy says."""
-    requirements = remedy.applied_to(remaining_request(denied.requirements, calendar, today()))._replace(schedule=())
+    requirements = remedy.applied_to(remaining_request(denied.requirements, calendar, first_day))._replace(schedule=())
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
     request = ProgramRequest(

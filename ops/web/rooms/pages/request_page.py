@@ -23,11 +23,11 @@ from ops.web.rooms.actions.commands import may_change
 from ops.web.rooms.actions.permissions import may_dismiss, undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH, list_row
-from ops.web.rooms.views.booking_advice import offers, prefilled_form_url, problems
+from ops.web.rooms.views.booking_advice import first_offered_day, offers, prefilled_form_url, problems
 from ops.web.rooms.views.booking_history import history_of
 from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with
 from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
-from ops.web.rooms.views.selected_meeting import SelectedMeeting, requested_lifecycle, selected_meeting
+from ops.web.rooms.views.selected_meeting import SelectedMeeting, has_ended, requested_lifecycle, selected_meeting
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import in_weeks
@@ -93,7 +93,7 @@ def routes(follower: LogFollower) -> Sequence[BaseRoute]:
     def explanation_values(request: Request, lifecycle: RequestLifecycle, schedule: Schedule) -> dict[str, Any]:
         """Return the template values that explain a request's result, and what would get it a room."""
         person, translate, reason = person_of(request), texts_in(request), reason_of(history, lifecycle.number)
-        shortfall = shortfall_of(history, lifecycle.number, reason, today())
+        shortfall = shortfall_of(history, lifecycle.number, reason, first_offered_day(history, lifecycle))
         remedies = shortfall.remedies
         if schedule.unplaced is not None and not schedule.placements and may_change(person, lifecycle):
             remedies = other_times_for(history, lifecycle.number, today())
@@ -140,7 +140,7 @@ def _meeting_values(selected: SelectedMeeting, shows_all: bool, translate: Trans
         "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(lifecycle.number, *moved_to[:2])),
         "may_restore": is_open and bool(editor.base.actor),
         "people": editor.booking.requirements.seats_on(day),
-        "is_past": day < today(),
+        "is_past": shown_meeting is not None and has_ended(shown_meeting),
         "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,
         "meetings": meeting_rows(selected, translate, shows_all=shows_all) if lifecycle.hours else [],
         "meeting_count": len(editor.meetings),

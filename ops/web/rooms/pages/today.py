@@ -54,7 +54,8 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         if term not in map_builder.terms():
             raise HTTPException(404, translate("rooms.no_term", term=term))
         frame = site_of(request).hub.place if REFRESH_HEADER in request.headers else None
-        overview = cache.get(term, now.date(), frame)
+        quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
+        overview = cache.get(term, now.date(), frame, quarter)
         if day is None:
             return overview, overview.day
         if day != nearest_day(overview.calendar, day):

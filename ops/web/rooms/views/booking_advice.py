@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import date
 from typing import NamedTuple
 from urllib.parse import urlencode
 
 from nodes.rooms import principals
-from ops.terminal.time_zone import today
+from ops.rooms.services.term_dates import calendar_of
+from ops.terminal.time_zone import now, today
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.shortfalls import remedy_in_words
@@ -20,10 +22,11 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts, witho
 from projections.rooms.domain.origin import digest
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import dated_span_text
-from projections.rooms.history.store import CONFIRMED
+from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.request_schedules import Schedule
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind
+from projections.rooms.queries.upcoming import first_remaining_day
 
 
 class Offer(NamedTuple):
@@ -33,6 +36,11 @@ class Offer(NamedTuple):
     action: str = ""
     key: str = ""
     url: str = ""
+
+
+def first_offered_day(history: RequestHistory, lifecycle: RequestLifecycle) -> date:
+    time, calendar = now(), calendar_of(history, lifecycle.term, {})
+    return first_remaining_day(lifecycle.requirements.times, calendar, time.date(), time.hour * 60 + time.minute)
 
 
 def offer_key(remedy: Remedy) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import date
+from itertools import filterfalse
 from typing import Final, NamedTuple
 from uuid import uuid4
 
@@ -11,7 +12,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ops.rooms.services.booking_editor import BookingEditor
-from ops.terminal.time_zone import today
+from ops.terminal.time_zone import now, today
 from ops.web.rooms.actions.permissions import actor_for
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none, minutes_or_none
@@ -99,11 +100,16 @@ def selected_meeting(request: Request, follower: LogFollower, lifecycle: Request
         candidates = editor.meetings or editor.cancelled_meetings
         if lifecycle.ended or not lifecycle.hours or not candidates:
             return None
-        day, start, _ = next((meeting for meeting in candidates if meeting.day >= today()), candidates[-1])
+        day, start, _ = next(filterfalse(has_ended, candidates), candidates[-1])
     meeting = next((other for other in editor.meetings if (other.day, other.start) == (day, start)), None)
     rooms = rooms_at(editor.booking, meeting) if meeting else []
     rooms.sort(key=lambda room: params.get("aula", "") not in (room.id, *room.parts))
     return SelectedMeeting(lifecycle, editor, day, start, meeting, rooms)
+
+
+def has_ended(meeting: Occurrence) -> bool:
+    time = now()
+    return (meeting.day, meeting.end) <= (time.date(), time.hour * 60 + time.minute)
 
 
 def rooms_at(booking: Booking, meeting: Occurrence) -> list[Room]:
