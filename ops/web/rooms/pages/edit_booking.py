@@ -33,6 +33,7 @@ from ops.web.sessions import person_of
 from projections.rooms.commands import NOT_FREE
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import digest
 from projections.rooms.domain.requirements import display_name, section_name
 from projections.rooms.queries.effects import booking_of
@@ -72,7 +73,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
                 errors=errors,
                 problem=problem,
                 seq=seq,
-                has_dates=booking.calendar is not None,
+                is_for_dates=booking.calendar is not None and not is_weekly(booking.requirements.times),
                 **scope_context(form, booking.calendar, translate, booking.requirements),
             )
 
