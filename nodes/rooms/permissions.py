@@ -97,8 +97,6 @@ def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: in
         role = principal(attribution.role)
     except ValueError as error:
         return str(error)[:TEXT_CHARS_MAX]
-    if isinstance(request, DirectoryRequest) and not isinstance(request.change, ImportStarted):
-        return None  # everyone may sign out; the primary decides by the grant what else is allowed
     if role == Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") and isinstance(request, Reserve | Answer):
         return None
     if role.kind == "web":

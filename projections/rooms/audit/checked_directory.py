@@ -55,7 +55,7 @@ class CheckedDirectory:
         if attribution is not None:
             self._check_attribution(entry, record, attribution, now_us)
         if is_directory_event:
-            if not _may_change_directory(entry.actor, record, attribution):
+            if not _may_change_directory(entry.actor, record):
                 self._report("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
             self._apply(record, now_us)
         elif type(record) is events.ProgramRegistered:
@@ -147,9 +147,8 @@ class CheckedDirectory:
         if record.import_id in self._superseded_ids:
             self._report("import", f"the superseded import {record.import_id} starts again")
         scopes = [(record.term, faculty_id) for faculty_id in record.faculty_ids]
-        self._superseded_ids |= {self._imports[scope] for scope in scopes if scope in self._imports} - {
-            record.import_id
-        }
+        earlier_ids = {self._imports[scope] for scope in scopes if scope in self._imports}
+        self._superseded_ids |= earlier_ids - {record.import_id}
         self._imports.update(dict.fromkeys(scopes, record.import_id))
 
     def _register_program(self, record: events.ProgramRegistered) -> None:
@@ -162,11 +161,9 @@ class CheckedDirectory:
         self._program_names.add(name)
 
 
-def _may_change_directory(actor: str, record: events.Record, attribution: Attribution | None) -> bool:
+def _may_change_directory(actor: str, record: events.Record) -> bool:
     if isinstance(record, directory.ProgramAliased):
         return actor == events.faculty_actor(record.faculty_id)
-    if events.is_operator(actor) or actor.startswith("web:"):
+    if isinstance(record, directory.ImportStarted) and set(map(events.faculty_actor, record.faculty_ids)) == {actor}:
         return True
-    if isinstance(record, directory.ImportStarted):
-        return all(actor == events.faculty_actor(faculty_id) for faculty_id in record.faculty_ids)
-    return attribution is not None and bool(attribution.name)  # a web interface acted in a person's role
+    return events.is_operator(actor) or actor.startswith("web:")

@@ -48,6 +48,7 @@ def rules_broken_by(office, record, actor, attribution=None):
         (RELEASE, "faculty:1", Attribution(import_id="first"), ["import"]),
         (DirectoryActivated(), "operator", None, ["activation"]),
         (GrantCreated(grant("New", "faculty:1")), "faculty:1", None, ["actor"]),
+        (GrantCreated(grant("New", "faculty:1")), "faculty:1", Attribution("Ana", PROXY), ["actor"]),
         (GrantCreated(grant("New", "faculty:1")), "web:a", holder_of(ANA), ["grant"]),
         (GrantCreated(grant("New")._replace(scope=(OLD_KEY,))), "web:a", None, ["grant"]),
         (GrantCreated(ANA), "web:a", None, ["grant"]),

@@ -99,5 +99,5 @@ def test_coordinator_may_only_start_own_imports_and_sign_out(office):
         assert office.change(change, person) == "FORBIDDEN"
     assert office.change(ImportStarted("i", TERM, (2,)), holder_of(ana, "faculty:2")) == "FORBIDDEN"
     assert office.change(ImportStarted("i", TERM, (2,)), holder_of(ana)) == "FORBIDDEN"
-    for change in (ImportStarted("i", TERM, (1,)), GrantsRevoked((ana.id,), "signed out")):
-        assert office.change(change, person, "faculty:1") == "ACCEPTED"
+    assert office.change(ImportStarted("i", TERM, (1,)), person, "faculty:1") == "ACCEPTED"
+    assert office.change(GrantsRevoked((ana.id,), "signed out"), holder_of(ana), "web:a") == "ACCEPTED"

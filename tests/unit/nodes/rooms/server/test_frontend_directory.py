@@ -61,6 +61,8 @@ def test_web_key_makes_every_change_and_other_keys_make_none(frontend, pattern):
         seq, request = last_seq(frontend), DirectoryRequest("d", change)
         for sender in ("faculty:3", "program:3/*", "auditor:eva"):
             assert ask(frontend, sender, request, pattern) == "FORBIDDEN"
+        for_coordinator = request._replace(attribution=Attribution("Luis", PROXY, role="faculty:3"))
+        assert ask(frontend, "web:a", for_coordinator, pattern) == "FORBIDDEN"
         assert ask(frontend, "web:a", request, pattern) == "ACCEPTED"
         assert last_seq(frontend) == seq + 1
 
