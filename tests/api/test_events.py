@@ -13,6 +13,11 @@ def book(api, term):
     api.run("request", "--term", term, "--new", "--faculty", 1, "Logic", 1, 0)
 
 
+def newest_seq(api):
+    api.wait_for_newest_event()  # creating or revoking a token is an event too
+    return api.get("/events", limit=1)["last"]
+
+
 def test_pages_contain_exactly_the_exported_events(api, term):
     book(api, term)
     exported, events, position = exported_events(api), [], {}
@@ -30,7 +35,7 @@ def test_event_cursor_that_does_not_match_the_log_gets_409(api):
 
 
 def test_a_long_poll_returns_the_next_event(api, term):
-    last = api.get("/events", limit=1)["last"]
+    last = newest_seq(api)
     with ThreadPoolExecutor() as pool:
         polled = pool.submit(api.get, "/events", after=last, wait=30)
         book(api, term)
@@ -38,7 +43,7 @@ def test_a_long_poll_returns_the_next_event(api, term):
 
 
 def test_event_stream_resumes_after_last_event_id_and_delivers_new_events(api, term):
-    last = api.get("/events", limit=1)["last"]
+    last = newest_seq(api)
     with event_stream(api, "after=0", headers={"Last-Event-ID": str(last)}) as response:
         book(api, term)
         expected = api.get("/events", after=last)["events"]
@@ -47,7 +52,7 @@ def test_event_stream_resumes_after_last_event_id_and_delivers_new_events(api, t
 
 
 def test_revoking_a_token_ends_its_stream_and_its_long_poll(api, term):
-    token, last = api.token("auditor:local", name=term), api.get("/events", limit=1)["last"]
+    token, last = api.token("auditor:local", name=term), newest_seq(api)
     with ThreadPoolExecutor() as pool:
         polled = pool.submit(api.call, "GET", f"/events?after={last}&wait=30", token=token)
         with event_stream(api, f"after={last}", token=token) as response:
@@ -58,7 +63,7 @@ def test_revoking_a_token_ends_its_stream_and_its_long_poll(api, term):
 
 
 def test_number_of_open_event_streams_is_limited(api):
-    query = f"after={api.get('/events', limit=1)['last']}"
+    query = f"after={newest_seq(api)}"
 
     def open_one():
         return streams.enter_context(event_stream(api, query))
