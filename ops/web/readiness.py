@@ -47,14 +47,15 @@ class ReadinessMiddleware:
         path = scope["path"]
         if is_api_call(scope) or path.startswith(FEED_PATH):
             return True
-        if path in (sessions.SIGN_IN, sessions.SIGN_OUT, sessions.STATUS) or path.startswith("/static/"):
-            return False  # the console's link and signing out must work without a primary
+        if path in (sessions.SIGN_IN, sessions.STATUS) or path.startswith("/static/"):
+            return False  # the console's link must work without a primary
         connection = HTTPConnection(scope)
         cookie = connection.cookies.get(sessions.cookie_name(connection))
         if not cookie:
             return False
         person = self._people.person(cookie)
-        return person is None or person.grant_id is not None
+        # Signing out needs no primary, but only an interface that knows the session can end it.
+        return person is None or (person.grant_id is not None and path != sessions.SIGN_OUT)
 
 
 def _refusal(scope: Scope) -> Response:

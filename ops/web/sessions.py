@@ -161,10 +161,11 @@ def routes(page: Page) -> Sequence[BaseRoute]:
             cookie = await run_in_threadpool(people.sign_in, code)
         except NoPrimary:
             return render_form(request, 503, next_url, code, error="session.no_primary")
+        if cookie is None and link is None and people.grants.log.is_behind():
+            # The link may be newer than this interface's log. A 503 makes a proxy try another interface.
+            return render_form(request, 503, next_url, code, error="session.unknown_code")
         if cookie is None:
-            # An interface that is behind must not call a new link invalid.
-            error = "session.unknown_code" if people.grants.log.is_behind() else "session.wrong_code"
-            return render_form(request, 403, next_url, code, error=error)
+            return render_form(request, 403, next_url, code, error="session.wrong_code")
         set_cookie(request, response, cookie_name(request), cookie, SESSION_DAYS * _DAY_S if link else SESSION_S)
         return response
 

@@ -16,6 +16,7 @@ from ops.lab.scratch_directory import free_base_port
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.web import process
 from ops.web.rooms.live import primary_link
+from tests.api.browser import Browser
 from tests.api.test_section_lists import row
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import metrics, wait_for
@@ -100,3 +101,9 @@ def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, mon
         assert browser.get("/calendario/any.ics").status == 503
         assert browser.get("/entrar").status == 200
         assert metrics(interface.http)["aulario_web_ready"] == 0
+
+        # A link or session may be newer than this interface's log, so a proxy must try another interface.
+        assert browser.post("/entrar", {"code": "UNKNOWN"}).status == 503
+        headers = {"Origin": interface.url, "Cookie": f"aulario-{interface.port}=session_unknown"}
+        assert other.api.send("POST", "/salir", headers=headers).status == 503
+        assert Browser(other.api).post("/salir").status == 303, "the console needs no primary"

@@ -24,7 +24,7 @@ class FollowedGrantLog(GrantLog):
         return self._follower.has_caught_up()
 
     def is_behind(self) -> bool:
-        return self.is_active and self._follower.why_not_ready() is not None
+        return not self.is_complete() or (self.is_active and self._follower.why_not_ready() is not None)
 
     def wait_for(self, receipt: Receipt) -> None:
         self._follower.wait_in_thread(receipt)
