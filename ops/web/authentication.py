@@ -207,10 +207,11 @@ class UserSessions:
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
         listed = self._configured_people.get(normalize_nfc(name), ())
-        available = self.local_principals()
+        roles = [identity for identity in self.local_principals() if identity in listed]
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
-            available += tuple(owner for owner in listed if owner.kind in ROLES and self._allowed_key(owner))
-        roles = dict.fromkeys(identity for identity in available if identity in listed)
+            keys = {owner: self._allowed_key(owner) for owner in listed if owner.kind in ROLES}
+            roles += [owner for owner, key in keys.items() if key and owner not in roles]
+            roles = [owner for owner in roles if not self.grants.is_key_revoked(owner, keys[owner])]
         chat_roles = [identity for identity in listed if identity.kind in PERSONS]
         return SignedInUser(None, "", (*roles, *chat_roles), name)
 
@@ -272,7 +273,9 @@ class UserSessions:
         """Return the fingerprint of one of a principal's allowed keys, or an empty string if it has none."""
         if self._config.security != CURVE:
             return ""
-        return max((key for name, key in allowed_files(self._config.keys) if name == file_name(owner)), default="")
+        keys = [key for name, key in allowed_files(self._config.keys) if name == file_name(owner)]
+        # A key that was revoked on another machine stays on this allow-list until it is revoked here too.
+        return min(keys, key=lambda key: self.grants.is_key_revoked(owner, key), default="")
 
     def local_principals(self) -> tuple[Principal, ...]:
         """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys.

@@ -113,6 +113,14 @@ def test_changes_on_a_stopped_cluster_apply_here_at_once_and_are_forwarded_later
         assert [other.call("GET", "/rooms", token=token).status for token in tokens] == [200, 401, 401]
 
 
+def test_token_is_not_created_on_a_machine_without_a_server(directory):
+    for server in config_in_force(directory).servers:
+        shutil.rmtree(server.data)
+    refusal = aulario("web", "token", "new", "signs", "--dir", directory)
+    assert (refusal.returncode, refusal.stdout) == (2, "")
+    assert "on a server's machine" in refusal.stderr
+
+
 def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_grants(directory, tmp_path):
     def new_feed(room):
         return urlsplit(api.run("web", "calendar", "new", room).strip()).path

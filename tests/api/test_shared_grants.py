@@ -2,17 +2,21 @@
 
 import json
 import re
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from copy import copy
+from dataclasses import replace
 from hashlib import sha256
 from urllib.parse import urlencode, urlsplit
 
 import pytest
 
-from nodes.keys.key_management import allow_key
+from nodes.keys.key_management import allow_key, rotate_keys
 from nodes.keys.secret_keys import load_secret, secret_path
 from nodes.rooms.principals import principal
+from ops.cluster.grants.commands import open_log
 from ops.cluster.sign_in_codes import hash_of, new_code
+from ops.web.authentication import UserSessions
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
@@ -212,6 +216,33 @@ def test_revoked_key_that_is_allowed_again_gives_no_token_until_it_is_rotated(ap
     assert api.call("GET", "/rooms", token=api.token(owner)).status == 200
 
 
+def test_revoking_a_principal_ends_grants_that_depend_on_its_key_from_a_replaced_machine(api, other, term):
+    owner, keys = f"operator:{term}", api.cluster.config.keys
+    api.run("keys", "new", owner)
+    token = api.token(owner)
+    rotate_keys(keys, principal(owner), keep_old=False)  # like replacing a machine, this logs nothing
+    other.wait_for_newest_event()
+    assert other.call("GET", "/rooms", token=token).status == 200
+    api.run("keys", "revoke", owner)
+    other.wait_for_newest_event()
+    assert other.call("GET", "/rooms", token=token).status == 401
+
+
+def test_proxy_user_loses_a_role_whose_key_was_revoked_on_another_machine(api, term, tmp_path):
+    owner, config = f"operator:{term}", api.cluster.config
+    api.run("keys", "new", owner)
+    shutil.copytree(config.keys / "allowed", tmp_path / "keys/allowed")
+    config = replace(config, keys=tmp_path / "keys", web=replace(config.web, people={"ana": (owner,)}))
+
+    def roles():
+        api.wait_for_newest_event()
+        return list(map(str, UserSessions(config, tmp_path, open_log(config)).named("ana").speaks_as))
+
+    assert roles() == [owner]
+    api.run("keys", "revoke", owner)
+    assert roles() == []
+
+
 def test_log_names_who_gave_and_ended_access(api, operator, term, monkeypatch):
     monkeypatch.setenv("SUDO_USER", "ana")
     grants = grants_of(api.directory)
@@ -223,12 +254,13 @@ def test_log_names_who_gave_and_ended_access(api, operator, term, monkeypatch):
     api.wait_for_newest_event()
 
     rows = re.findall(r'"Description">(.*)</td>\n<td data-head="Who">(.*)</td>', operator.page("/registro?tipo=access"))
+    scope = '<br><span class="small soft">operator:local</span>'
     assert rows[6::-1] == [
         ("A calendar feed was created for B01-C01", "ana (command line)"),
         ("Access was revoked: B01-C01", "ana (command line)"),
-        (f"A sign-in link was created for {term}", "Operator (local)"),
+        (f"A sign-in link was created for {term}{scope}", "Operator (local)"),
         (f"{term} signed in with a link", term),
-        (f"The API token {term}-signs was created", term),
+        (f"The API token {term}-signs was created{scope}", term),
         (f"{term} signed out", term),
         (f"Access was revoked: {term}-signs", "Operator (local)"),
     ]

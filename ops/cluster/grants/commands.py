@@ -9,6 +9,7 @@ from es.errors import LogError
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import ROOMS, ClusterConfig
 from nodes.keys.principals import Principal
+from nodes.keys.public_keys import has_revoked
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
@@ -57,8 +58,10 @@ def end_grants_of_keys(config: ClusterConfig, directory: Path, owner: Principal,
     try:
         log = open_log(config)
     except (LogError, CommandExit):  # the key is already revoked, so the web interface must still forward that
-        GrantStore(config, directory, GrantLog(config)).revoke_keys(owner, fingerprints)
-        is_shared = False
-    else:
-        is_shared = GrantStore(config, directory, log).revoke_keys(owner, fingerprints)
+        log = None
+    store = GrantStore(config, directory, log or GrantLog(config))
+    if has_revoked(config.keys, owner):
+        # Grants survive the replacement of a machine, so some depend on keys that are no longer on the allow-list.
+        fingerprints = sorted({*fingerprints, *(grant.keys[owner] for grant in store.all() if grant.keys.get(owner))})
+    is_shared = store.revoke_keys(owner, fingerprints) and log is not None
     warn_if_local(is_shared, "the key's sessions and tokens end")

@@ -103,4 +103,6 @@ def _sessions(directory: Path) -> UserSessions:
 
     directory = directory.absolute()
     config = configuration(directory, None)
+    if not any(server.data.exists() for server in config.servers):
+        raise CommandExit(f"{directory} has no server's data; manage tokens on a server's machine", USAGE)
     return UserSessions(config, directory, open_log(config))

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
-from starlette.datastructures import FormData
+from starlette.datastructures import URL, FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -107,7 +107,8 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
         _require_operator(request)
         if "retira" in form:
             name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
-            return _revoke(request, lambda grant: _is_link_of(grant, name) or grant.id in selected)
+            # The person's page shows what remains, including anything that they created while the form was open.
+            return _revoke(request, lambda grant: _is_link_of(grant, name) or grant.id in selected, persona=name)
         if "revoca" in form:
             return _revoke(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
         return create_link(request, form)
@@ -178,11 +179,11 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
     ]
 
 
-def _revoke(request: Request, is_selected: Callable[[Grant], bool]) -> Response:
+def _revoke(request: Request, is_selected: Callable[[Grant], bool], **query: str) -> Response:
     person, people = _signed_in(request), site_of(request).people
     is_shared = revoke_grants(people, person, list(filter(is_selected, _managed_by(person, people))))
-    path = request.scope["path"]
-    return RedirectResponse(path if is_shared else f"{path}?{LOCAL_ONLY}", 303)
+    url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
+    return RedirectResponse(url.include_query_params(**query), 303)
 
 
 def _is_link_of(grant: Grant, name: str) -> bool:

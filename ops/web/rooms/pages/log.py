@@ -171,7 +171,8 @@ def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, trans
     """Describe an event and, for a correction, its first changes that match the filters."""
     described = _describe(event, follower, translate)
     if event.type != CORRECTED:
-        return EventListRow(described, (), 0)
+        principals = event.body.get("principals")  # of a new link or token
+        return EventListRow(described, [", ".join(principals)] if principals else (), 0)
     history = follower.history
     updates = list(closure_updates(history, event.body["term"], event.seq))
     updates = [update for update in updates if update.room == filters.room] or updates
