@@ -181,6 +181,8 @@ def test_removing_a_person_ends_their_sessions_and_the_selected_grants_that_they
     assert [browser.get("/sesion").status for browser in (laptop, phone, colleague)] == [303, 303, 204]
     assert submit_code(api, unused_code).status == 403
     assert (api.call("GET", "/rooms", token=token).status, api.send("GET", feed).status) == (401, 200)
+    actions = operator.page(operator.link(f"{LINKS}?persona={term}", "See what this person did"))
+    assert f"The API token {term} was created" in actions and f"created for {term}<" not in actions
 
 
 def test_coordinator_cannot_see_or_remove_people(operator, term):

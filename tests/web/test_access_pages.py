@@ -92,8 +92,6 @@ def test_operator_removes_a_person_with_the_token_that_they_created(site, browse
     check_look(operator, "access-person")
     operator.click("Retirar el acceso a Olga Núñez")
     assert "no tiene enlace ni sesión" in operator.text("main") and not operator.is_checked("Aula A-1")
-    operator.click("Ver lo que hizo esta persona")
-    assert "pantallas" in operator.text("#events")
     operator.goto("/sistema/accesos")
     assert [operator.count(table) for table in ("#links", "#tokens", "#feeds")] == [0, 0, 1]
     olga.goto("/hoy")

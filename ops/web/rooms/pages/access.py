@@ -33,6 +33,7 @@ from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import LOCAL_ONLY, SIGN_IN, person_of
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.people import known_people
 
 PATH: Final = "/sistema/accesos"
 TOKENS_PATH: Final = "/sistema/programas"
@@ -101,7 +102,8 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
         grants = site_of(request).people.grants.all()
         own = [grant for grant in grants if _is_link_of(grant, name)]
         created = [grant for grant in grants if grant.creator == name and grant not in own]
-        return render(request, template="rooms/access_person.html", whose=name, own=own, created=created)
+        values = {"whose": name, "own": own, "created": created, "has_acted": name in known_people(history)}
+        return render(request, 200, "rooms/access_person.html", **values)
 
     def change_links(request: Request, form: FormData) -> Response:
         _require_operator(request)
