@@ -180,17 +180,7 @@ class RequestRowParser:
         Return None if the row is skipped, or if it is invalid (recorded in `problems`).
         """
         program = self.program(row)
-        if not program and self._table.is_blank(row, CODE, PROGRAM):
-            self.notes.add("no_program", rows=[row])
-            return None
-        if cell_errors := self._table.damaged_cells(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
-            problems.extend(cell_errors)
-            return None
-        if any(is_ditto_mark(cell_at(row, index)) for index in self._table.column_indexes(CODE, PROGRAM, GROUP)):
-            problems.add("ditto", rows=[row])
-            return None
-        if not any(map(str.isalnum, program)):  # a separator such as `-----`
-            self.notes.add("no_program", rows=[row])
+        if not self._check_readable(row, program, problems):
             return None
         if fault := find_name_error(program):
             problems.add("bad_name", PROGRAM, fault, rows=[row])
@@ -208,15 +198,35 @@ class RequestRowParser:
         if not classrooms and not labs:
             self.notes.add("no_rooms", rows=[row])
             return None
-        if seats is None and self._table.column_index(SEATS) is not None:
-            further_cells = (cell_at(row, index) for index in self._table.extra_indexes(SEATS))
-            if not any(map(whole_number, further_cells)):
-                self.notes.add("no_enrollment", rows=[row])
+        if seats is None and self._lacks_enrollment(row):
+            self.notes.add("no_enrollment", rows=[row])
         needs, preferences = self._labels(row)
         requirements = (
             Requirements(seats or 0, needs, preferences, (), "", 0) if seats or needs or preferences else None
         )
         return ParsedRequestRow(faculty_id, program, classrooms, labs or 0, requirements)
+
+    def _check_readable(self, row: Row, program: str, problems: Diagnostics) -> bool:
+        """Return whether a row names a program in undamaged cells. If it does not, add a note or a problem."""
+        if not program and self._table.is_blank(row, CODE, PROGRAM):
+            self.notes.add("no_program", rows=[row])
+            return False
+        if cell_errors := self._table.damaged_cells(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
+            problems.extend(cell_errors)
+            return False
+        if any(is_ditto_mark(cell_at(row, index)) for index in self._table.column_indexes(CODE, PROGRAM, GROUP)):
+            problems.add("ditto", rows=[row])
+            return False
+        if not any(map(str.isalnum, program)):  # a separator such as `-----`
+            self.notes.add("no_program", rows=[row])
+            return False
+        return True
+
+    def _lacks_enrollment(self, row: Row) -> bool:
+        """Return whether the table has an enrollment column, and none of the row's further ones has a number."""
+        if self._table.column_index(SEATS) is None:
+            return False
+        return not any(whole_number(cell_at(row, index)) for index in self._table.extra_indexes(SEATS))
 
     def _parse_counts(self, row: Row, problems: Diagnostics | None = None) -> tuple[int | None, ...]:
         """Return a row's labs, classrooms and seats, as `DetectedTable.number` does."""

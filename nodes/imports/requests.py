@@ -119,34 +119,15 @@ def _read(
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
 
-    requests, typed_times, source_rows, room_choices = [], {}, {}, {}
-    for record in records:
-        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed)
-        request = builder.build(record.rows, record.parsed, transaction_id)
-        positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
-        source_rows[request.transaction_id] = positions
-        if has_hours:
-            typed_times[request.transaction_id] = record.typed
-            if rooms := builder.named_rooms(record.rows):
-                room_choices[request.transaction_id] = rooms
-                request = with_named_room(request, rooms)
-            if rooms := builder.preferred_rooms(record.rows):
-                request = with_first_preference(request, rooms)
-        requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
-    result = RequestImport(
-        columns=table.all_columns,
-        requests=requests,
+    built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
+    result = replace(
+        built,
         notes=row_parser.notes.all(),
         problems=problems.all(),
         left_out=left_out,
-        typed=typed_times,
-        source_rows=source_rows,
-        sheets=table.sheets,
-        similar_sheets=table.similar_sheets,
         unknown_faculties=row_parser.unknown_faculties,
-        room_choices=room_choices,
     )
-    if room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
+    if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
         read_by_room = partial(_read, source, replace(options, by_room=True), previous_rooms)
         if not names.isdisjoint(options.details.divided):  # an earlier import kept their rooms
             return read_by_room()
@@ -164,6 +145,42 @@ class _Record(NamedTuple):
     parsed: ParsedRequestRow
     typed: str = ""
     transaction_id: str = ""
+
+
+def _build_requests(
+    table: DetectedTable,
+    records: Sequence[_Record],
+    builder: RequestBuilder,
+    previous_rooms: Mapping[SourceRow, Sequence[str]],
+    *,
+    has_hours: bool,
+) -> RequestImport:
+    """Return an import with a request for each record. The caller adds the notes, which building may extend."""
+    requests, typed_times, source_rows, room_choices = [], {}, {}, {}
+    for record in records:
+        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed)
+        request = builder.build(record.rows, record.parsed, transaction_id)
+        positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
+        source_rows[request.transaction_id] = positions
+        if has_hours:
+            typed_times[request.transaction_id] = record.typed
+            if rooms := builder.named_rooms(record.rows):
+                room_choices[request.transaction_id] = rooms
+                request = with_named_room(request, rooms)
+            if rooms := builder.preferred_rooms(record.rows):
+                request = with_first_preference(request, rooms)
+        requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
+    return RequestImport(
+        columns=table.all_columns,
+        requests=requests,
+        notes=(),
+        problems=(),
+        typed=typed_times,
+        source_rows=source_rows,
+        sheets=table.sheets,
+        similar_sheets=table.similar_sheets,
+        room_choices=room_choices,
+    )
 
 
 def _parse_sections(

@@ -78,10 +78,11 @@ _Subject: TypeAlias = tuple[int, int]
 """An event's entries in `RequestHistory.kinds` and `RequestHistory.subjects`."""
 
 _COLUMNS: Final = (
-    "decided", "answered", "ended", "result", "asker", "wish", "_release", "_rooms_at", "_keys", "kinds", "subjects",
-    "_rooms", "_batches", "_times", "_hashes", "_attributed_seqs", "_attribution_numbers",
+    "decided", "answered", "ended", "result", "asker", "wish", "_release_numbers", "_room_offsets", "_request_keys",
+    "kinds", "subjects", "_proposed_rooms", "_batch_first_seqs", "_batch_times_us", "_batch_hashes", "_attributed_seqs",
+    "_attribution_numbers",
 )  # fmt: skip
-_TABLES: Final = ("faculties", "programs", "_texts", "_term_names", "_asked_as")
+_TABLES: Final = ("faculties", "programs", "_text_ids", "_term_names", "_last_sent_names")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
     "notes": NonRequestEvent,
     "_releases": ReleaseRecord,
@@ -119,10 +120,10 @@ class RequestHistory:
         """An index in `askers.values`; see `asker_of`."""
         self.wish = array("I")
         """An index in `wishes.values`; see `wish_of`. An amendment changes it."""
-        self._release = array("I")
-        self._rooms_at = array("I")
-        self._keys = bytearray()
-        self._texts: dict[int, str] = {}
+        self._release_numbers = array("I")
+        self._room_offsets = array("I")
+        self._request_keys = bytearray()
+        self._text_ids: dict[int, str] = {}
 
         self.askers = InternedValues[Requester]()
         self.wishes = ParameterTable()
@@ -151,21 +152,21 @@ class RequestHistory:
         self._attribution_numbers = array("I")
         """For each event in `_attributed_seqs`, an index into `attributions.values`."""
         self._releases = InternedValues[ReleaseRecord]()
-        self._rooms = array("H", (0, 0, 0))
+        self._proposed_rooms = array("H", (0, 0, 0))
         """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
 
         The first entry has no rooms and is shared by all denials.
         """
         self.epochs: list[tuple[int, int]] = []
         """For each epoch, its first event (which names the primary) and its number."""
-        self._batches = array("I")
-        self._times = array("Q")
-        self._hashes = bytearray()
+        self._batch_first_seqs = array("I")
+        self._batch_times_us = array("Q")
+        self._batch_hashes = bytearray()
         self._extensions = [(0, 0)]
         """The events that extended all deadlines, each with the cumulative extension in µs."""
         self._catalogs: dict[str, Catalog] = {}
         self._term_names: dict[int, str] = {}
-        self._asked_as: dict[tuple[int, int], str] = {}
+        self._last_sent_names: dict[tuple[int, int], str] = {}
         self._active_rows: dict[tuple[int, str | bytes], int] = {}
 
     @classmethod
@@ -179,9 +180,9 @@ class RequestHistory:
     def apply(self, batch: Batch) -> None:
         """Apply the next committed batch; the first must start at event 1. Raise UnknownEvent."""
         assert batch.first_seq == self.seq + 1, f"expected seq {self.seq + 1}, not {batch.first_seq}"
-        self._batches.append(batch.first_seq)
-        self._times.append(batch.ts_us)
-        self._hashes += batch.hash
+        self._batch_first_seqs.append(batch.first_seq)
+        self._batch_times_us.append(batch.ts_us)
+        self._batch_hashes += batch.hash
         if not self.epochs or self.epochs[-1][1] != batch.epoch:
             self.epochs.append((batch.first_seq, batch.epoch))
         for entry in batch.entries:
@@ -246,7 +247,7 @@ class RequestHistory:
             case events.ProgramRegistered():
                 program = record.faculty_id, record.program_id
                 self.programs.setdefault(program, record.program)
-                self._asked_as[program] = record.program
+                self._last_sent_names[program] = record.program
         return self._add_note(entry, record._asdict())
 
     def _apply_directory_event(self, record: DirectoryEvent) -> dict[str, Any]:
@@ -255,7 +256,7 @@ class RequestHistory:
         if isinstance(record, LinkRedeemed | GrantsRevoked):
             grant_ids = record.grant_ids if isinstance(record, GrantsRevoked) else (record.grant_id,)
             summary["names"] = tuple(grants[each].name if each in grants else each for each in grant_ids)
-        self.directory.apply(record, self.seq, self._times[-1])
+        self.directory.apply(record, self.seq, self._batch_times_us[-1])
         return summary
 
     def _add_note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
@@ -267,18 +268,18 @@ class RequestHistory:
         faculty_id, program_id, term_number, classrooms, labs, partial, policy = record[:7]
         term, hold_ms = self._term_names[term_number], record.hold_ms if is_held else 0
         self.decided.append(self.seq)
-        requester = faculty_id, program_id, self._asked_as[faculty_id, program_id]
+        requester = faculty_id, program_id, self._last_sent_names[faculty_id, program_id]
         self.asker.append(self.askers.number_of(Requester, requester))
         parameters = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
         self.wish.append(self.wishes.number_of(RequestParameters, parameters))
-        self._release.append(0)
-        self._keys += key_of(request_id)
+        self._release_numbers.append(0)
+        self._request_keys += key_of(request_id)
         if isinstance(request_id, str):
-            self._texts[row] = request_id
+            self._text_ids[row] = request_id
         self.answered.append(0 if is_held else self.seq)
         self.ended.append(0 if is_held else self.seq)
         self.result.append(_HELD if is_held else _DENIED)
-        self._rooms_at.append(len(self._rooms) if is_held else 0)
+        self._room_offsets.append(len(self._proposed_rooms) if is_held else 0)
         if is_held:
             self._active_rows[faculty_id, request_id] = row
             self._assign_rooms(row, record, self.terms[term])
@@ -289,7 +290,7 @@ class RequestHistory:
     def _assign_rooms(self, row: int, reserved_event: events.Reserved, term: TermRoomHistory) -> None:
         classrooms, labs, mobile_labs = reserved_event.classrooms, reserved_event.labs, reserved_event.mobile
         positions, proposal_marks = classrooms + labs + mobile_labs, term.given
-        self._rooms.extend((len(classrooms), len(labs), len(mobile_labs), *positions))
+        self._proposed_rooms.extend((len(classrooms), len(labs), len(mobile_labs), *positions))
         for position in positions:
             mark = 2 * row + (position in mobile_labs)
             if position in proposal_marks:
@@ -305,7 +306,7 @@ class RequestHistory:
         row = self._active_rows[transaction]
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
-            self._release[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
+            self._release_numbers[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
             if record.at is not None or record.by_import or row in self.dated_releases:
                 self.dated_releases[row] = record
         else:
@@ -408,7 +409,7 @@ class RequestHistory:
 
     def _transaction(self, row: int) -> tuple[int, str | bytes]:
         """Return the faculty id and request id of the request at this row index."""
-        request_id = self._texts.get(row) or bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
+        request_id = self._text_ids.get(row) or bytes(self._request_keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
         return self.asker_of(row).faculty_id, request_id
 
     # -- snapshots
@@ -448,12 +449,7 @@ class RequestHistory:
         columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later_fields = map(
             list, plain
         )
-        # Each layout only appends to its lists, so what an earlier one lacks stays empty.
-        releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
-        self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
-        self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
-        self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
-        self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
+        self._restore_added_fields(later_fields)
         for name, data in zip(_COLUMNS, columns, strict=False):
             column = getattr(self, name)
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
@@ -470,15 +466,26 @@ class RequestHistory:
             term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
         }
         self.wishes.restore(parameters, {name for name, term in self.terms.items() if term.closed_seq is not None})
+        self._restore_versions(versions)
+        self.moves = [MoveRecord(*move) for move in moves]
+        for row in (row for row, seq in enumerate(self.ended) if not seq):
+            self._active_rows[self._transaction(row)] = row
+
+    def _restore_added_fields(self, later_fields: list[Any]) -> None:
+        # Each layout only appends to its lists, so what an earlier one lacks stays empty.
+        releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
+        self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
+        self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
+        self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
+        self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
+
+    def _restore_versions(self, versions: list[Any]) -> None:
         for row, saved_versions in versions:
             self.versions[row] = [
                 AllocationVersion(seq, parameters_index, tuple(map(Placement.from_plain, rooms)))
                 for seq, parameters_index, rooms in saved_versions
             ]
             self.corrected[row] = {placement.room for placement in self.versions[row][-1].placements}
-        self.moves = [MoveRecord(*move) for move in moves]
-        for row in (row for row, seq in enumerate(self.ended) if not seq):
-            self._active_rows[self._transaction(row)] = row
 
     # -- rows
 
@@ -501,7 +508,7 @@ class RequestHistory:
     def rows_with(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
         key, offset = key_of(request_id_of(transaction_id)), -1
-        while (offset := self._keys.find(key, offset + 1)) >= 0:
+        while (offset := self._request_keys.find(key, offset + 1)) >= 0:
             if offset % KEY_BYTES == 0:
                 yield offset // KEY_BYTES
 
@@ -509,7 +516,7 @@ class RequestHistory:
         """Return `rows_with` for many transaction ids, in one pass over the requests."""
         keys = {transaction_id: key_of(request_id_of(transaction_id)) for transaction_id in transaction_ids}
         rows_by_key: dict[bytes, list[int]] = {key: [] for key in keys.values()}
-        all_keys = bytes(self._keys) if keys else b""
+        all_keys = bytes(self._request_keys) if keys else b""
         for offset in range(0, len(all_keys), KEY_BYTES):
             if (rows := rows_by_key.get(all_keys[offset : offset + KEY_BYTES])) is not None:
                 rows.append(offset // KEY_BYTES)
@@ -634,7 +641,9 @@ class RequestHistory:
 
     def transaction_id(self, row: int) -> str:
         """Return a request's transaction id as the client spelled it."""
-        return self._texts.get(row) or transaction_id_of(bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)]))
+        return self._text_ids.get(row) or transaction_id_of(
+            bytes(self._request_keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
+        )
 
     def transaction_ids(self, faculty_id: int | None = None) -> Iterator[str]:
         """Yield the transaction id of every request, or of one faculty's requests."""
@@ -647,7 +656,7 @@ class RequestHistory:
 
         The selection is empty if the request was denied.
         """
-        offset, rooms = self._rooms_at[row], self._rooms
+        offset, rooms = self._room_offsets[row], self._proposed_rooms
         classrooms, labs, mobile_labs = rooms[offset : offset + 3]
         positions = tuple(rooms[offset + 3 : offset + 3 + classrooms + labs + mobile_labs])
         mobile_from = classrooms + labs
@@ -660,7 +669,7 @@ class RequestHistory:
                 return reinstatement.release
             if seq == reinstatement.seq:
                 return ReleaseRecord(reinstatement.actor, reinstatement.reason)
-        return self._releases.values[self._release[row]]
+        return self._releases.values[self._release_numbers[row]]
 
     def hours(self, row: int) -> Hours:
         """Return a request's meeting times; empty for the whole week."""
@@ -745,8 +754,8 @@ class RequestHistory:
 
     def hash_of(self, seq: int) -> bytes:
         """Return the hash of the batch that contains event `seq`, as it appears in receipts."""
-        end = HASH_BYTES * bisect_right(self._batches, seq)
-        return bytes(self._hashes[end - HASH_BYTES : end]) or GENESIS_HASH
+        end = HASH_BYTES * bisect_right(self._batch_first_seqs, seq)
+        return bytes(self._batch_hashes[end - HASH_BYTES : end]) or GENESIS_HASH
 
     @property
     def head(self) -> LogHead:
@@ -757,7 +766,7 @@ class RequestHistory:
 
     def ts_us(self, seq: int) -> int:
         """Return the log time of event `seq`."""
-        return self._times[bisect_right(self._batches, seq) - 1]
+        return self._batch_times_us[bisect_right(self._batch_first_seqs, seq) - 1]
 
     def epoch(self, seq: int) -> int:
         """Return the epoch of event `seq`."""

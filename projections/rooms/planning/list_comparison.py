@@ -139,11 +139,7 @@ class ListComparison:
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self._hand_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_lists = defaultdict[Hashable, list[TermBooking]](list)
-        for booking in unpaired:
-            if booking.is_active and not self._pairing.is_own(booking):
-                by_name = self._other_lists if booking.is_imported else self._hand_bookings
-                for name in {*booking.names, booking.displayed_name}:
-                    by_name[booking.request.faculty_id, name].append(booking)
+        self._index_foreign_bookings(unpaired)
         self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
         compared = {
             row.index: self._permitted(row, self._without_past_changes(row, self._compare(row))) for row in rows
@@ -160,6 +156,14 @@ class ListComparison:
             self._unclear_faculties[name].append(faculty_id)
         if unpaired:
             self._sort_unpaired(unpaired, requests, rows)
+
+    def _index_foreign_bookings(self, unpaired: Sequence[TermBooking]) -> None:
+        """Index by faculty and name the active bookings that were made by hand or by other lists."""
+        for booking in unpaired:
+            if booking.is_active and not self._pairing.is_own(booking):
+                by_name = self._other_lists if booking.is_imported else self._hand_bookings
+                for name in {*booking.names, booking.displayed_name}:
+                    by_name[booking.request.faculty_id, name].append(booking)
 
     def _list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
         has_classes = any(request.fit and request.fit.hours and not is_event(request.fit) for request in requests)
@@ -262,22 +266,15 @@ class ListComparison:
     def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
         merger = self._merger
         fields = merger.changed_fields(row, booking)
-        if self._options.replaces is False and all(field == ROOM or field.startswith(DETAILS) for field in fields):
-            fields = []  # these are no reason for a further room
         if not fields:
             return self._unchanged(row, booking)
+        if self._options.replaces is False:
+            return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
         if HOURS in corrected and is_event(row.origin.times):  # a short course gets its dates and hours together
             corrected.add(DATES)
         conflicts = [] if self._list_wins(row) else [field for field in pending if field in corrected]
-        if self._options.replaces is False:
-            changes = list(merger.describe(row, booking, pending))
-            return (
-                self._conflict(row, Conflict.CORRECTED, [booking], changes)
-                if pending
-                else self._unchanged(row, booking)
-            )
         changes = list(merger.describe(row, booking, pending, conflicts))
         if FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids and not self._adopts(row):
             return self._conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
@@ -292,6 +289,15 @@ class ListComparison:
             return self._conflict(row, Conflict.CORRECTED, [booking], changes)
         comparison = self._change(row, booking, imported, applied, changes)
         return comparison._replace(conflict=Conflict.CORRECTED) if conflicts else comparison
+
+    def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
+        """Compare a changed row when the user chose to add such rows as further requests."""
+        if all(field == ROOM or field.startswith(DETAILS) for field in fields):
+            return self._unchanged(row, booking)  # these are no reason for a further room
+        pending = self._merger.pending_fields(row, booking, fields)
+        if not pending:
+            return self._unchanged(row, booking)
+        return self._conflict(row, Conflict.CORRECTED, [booking], list(self._merger.describe(row, booking, pending)))
 
     def _unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
         merger, corrections = self._merger, []
