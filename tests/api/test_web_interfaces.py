@@ -13,9 +13,11 @@ from nodes.config.web_interfaces import WebInterfaceConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_interface
 from ops.lab.scratch_directory import free_base_port
+from ops.log.reader import committed, opened
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.web import process
 from ops.web.rooms.live import primary_link
+from projections.rooms.history.store import RequestHistory
 from tests.api.browser import Browser
 from tests.api.test_section_lists import row
 from tests.api.writing import writer as writer
@@ -84,8 +86,13 @@ def test_two_imports_through_different_interfaces_never_book_a_row_twice(writer,
 def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):
     config = api.cluster.config
     writer.request("first")  # its token is in the log from now on
-    api.wait_for_newest_event()
-    shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
+
+    def copy_has_every_event():
+        shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
+        with opened(tmp_path) as log:
+            return RequestHistory.of(committed(log)).seq == writer.last_seq()
+
+    wait_for(copy_has_every_event, "the commit point on disk")  # a server stores it only with its next heartbeat
     stopped_server = replace(config.servers[0], data=tmp_path)
     stale_config = replace(config, servers=(stopped_server, replace(config.servers[1], data=tmp_path / "b")))
     monkeypatch.setattr(process, "spans_machines", lambda _: True)
