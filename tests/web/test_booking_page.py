@@ -210,9 +210,9 @@ def test_edit_form_explains_its_refusals_and_changes_in_spanish(site, book, brow
     site.run("term", "dates", term, "--pause", "2026-11-03 Fiesta")
     for when, new_times, cause in (
         ("Tue 8-9", "3 nov 8-9", "receso Fiesta"),
-        ("Oct 22 8-9", "vie 8-9", "nuevas fechas"),
+        ("Oct 22 8-9, Oct 27 9-10", "vie 8-9", "nuevas fechas"),
     ):
-        page = browse(book(when.replace(" ", "-"), when).link("Edit the booking")["href"])
+        page = browse(book(when[:3], when).link("Edit the booking")["href"])
         page.fill("#cuando", new_times)
         assert page.submit().status == 400
         assert cause in page.text("[role=alert]")
