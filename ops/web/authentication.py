@@ -84,6 +84,15 @@ class SignedInUser(NamedTuple):
             return Attribution(self.grant.name, self.grant.kind, self.grant.id)
         return Attribution(self.label, CONSOLE if self.name is None else PROXY)
 
+    @property
+    def operator(self) -> Principal | None:
+        """The operator that this person may act as, or None."""
+        return next((identity for identity in self.speaks_as if identity.kind == "operator"), None)
+
+    def actor_for(self, faculty_id: int) -> Principal | None:
+        """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""
+        return self.operator or (faculty(faculty_id) if self.may_be(faculty(faculty_id)) else None)
+
     def may_be(self, identity: Principal) -> bool:
         """Return whether this person may act as the identity `identity`.
 

@@ -54,7 +54,7 @@ Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
 
 def operator_of(person: SignedInUser | None) -> Principal | None:
     """Return the operator principal that the user may act as, or None."""
-    return next((principal for principal in (person.speaks_as if person else ()) if principal.kind == "operator"), None)
+    return None if person is None else person.operator
 
 
 def corrections_of(person: SignedInUser | None, cell: RoomCell, closures: Iterable[RoomClosure] = ()) -> Sequence[str]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Set
 
-from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
@@ -24,8 +23,7 @@ def may_request(person: SignedInUser) -> bool:
 
 def actor_for(person: SignedInUser | None, faculty_id: int) -> Principal | None:
     """Return the identity with which the user may change a faculty's requests: an operator, the faculty, or None."""
-    faculty = principals.faculty(faculty_id)
-    return operator_of(person) or (faculty if person is not None and person.may_be(faculty) else None)
+    return None if person is None else person.actor_for(faculty_id)
 
 
 def actor_for_all(person: SignedInUser | None, faculty_ids: Set[int]) -> Principal | None:

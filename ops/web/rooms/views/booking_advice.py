@@ -15,7 +15,6 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.shortfalls import remedy_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.actions.commands import MOVE, operator_of
 from ops.web.rooms.views.links import request_url, url_with
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
@@ -56,9 +55,9 @@ def offers(
         text = remedy_in_words(remedy, translate)
         if remedy.kind == RemedyKind.MOVE_OTHER:
             when = hours_in_words(lifecycle.requirements.hours, translate)
-            fields = {"accion": MOVE, "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
+            fields = {"accion": "mover", "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
             url = url_with("/aulas/corregir", {"periodo": lifecycle.term} | fields)
-            yield Offer(text, translate("correct.mover"), url=url if operator_of(person) else "")
+            yield Offer(text, translate("correct.mover"), url=url if person and person.operator else "")
         elif lifecycle.result == CONFIRMED:
             when = hours_in_words(without_weeks(remedy.hours), translate)
             url = url_with(f"{request_url(lifecycle.number)}/cambiar", {"cuando": when})

@@ -13,7 +13,6 @@ from starlette.requests import Request
 
 from ops.rooms.services.booking_editor import BookingEditor
 from ops.terminal.time_zone import now, today
-from ops.web.rooms.actions.permissions import actor_for
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none, minutes_or_none
 from ops.web.rooms.views.links import MEETING_PATH, clock_time, meeting_url
@@ -77,7 +76,8 @@ def requested_lifecycle(request: Request, follower: LogFollower) -> RequestLifec
 
 def editor_for(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> BookingEditor:
     """Return a booking's editor. Its actor is empty if the user may not change the faculty's bookings."""
-    actor = actor_for(person_of(request), lifecycle.faculty_id)
+    person = person_of(request)
+    actor = None if person is None else person.actor_for(lifecycle.faculty_id)
     base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "")
     return BookingEditor(booking_of(follower.history, lifecycle.number), base)
 
