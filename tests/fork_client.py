@@ -19,7 +19,7 @@ class ForkedCommand:
     def __init__(self, address, arguments, environ, cwd, streams):
         """`streams` has the file descriptors of standard input, output and error."""
         self._connection = _socket.socket(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
-        self._connection.connect(f"\0{address}")
+        self._connection.connect(address)
         descriptors = b"".join(descriptor.to_bytes(4, sys.byteorder) for descriptor in streams)
         request = marshal.dumps((arguments, environ, cwd))
         self._connection.sendmsg([request], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, descriptors)])

@@ -1,7 +1,8 @@
 """A process that imports the product once, and forks a child for each `aulario` command of the tests.
 
 Imports take most of the time of a short command, and of starting a cluster. The children run the real command, with the
-client's streams, environment and directory. Tests of startup itself, and those of `tests/packaging`, start Python.
+client's streams, environment, directory and network. Tests of startup itself, and those of `tests/packaging`, start
+Python.
 """
 
 from __future__ import annotations
@@ -49,9 +50,9 @@ PRELOADED_MODULES = (
 @cache
 def server_address() -> str:
     """Start the server on first use, and return its address. It stops when this process exits."""
-    address = f"aulario-tests-{uuid4()}"
+    address = f"/tmp/aulario-tests-{uuid4()}"  # an abstract address could not be reached from other network namespaces
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
-        listener.bind(f"\0{address}")
+        listener.bind(address)
         listener.listen()
         server = subprocess.Popen(
             [sys.executable, "-m", __name__, str(listener.fileno())],
@@ -62,6 +63,7 @@ def server_address() -> str:
             pass_fds=[listener.fileno()],
             start_new_session=True,
         )
+    atexit.register(os.unlink, address)
     atexit.register(server.communicate)
     atexit.register(server.kill)  # runs first
     return address
@@ -86,13 +88,23 @@ def serve(listener: socket.socket) -> None:
     while sys.stdin not in select.select([listener, sys.stdin], [], [])[0]:
         connection, _ = listener.accept()
         with connection:
-            _, user_id, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+            credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
+            client_pid, user_id, _ = struct.unpack("3i", credentials)
             if user_id == os.geteuid() and os.fork() == 0:
                 try:
                     listener.close()
+                    enter_network_of(client_pid)
                     supervise_command(connection)
                 finally:
                     os._exit(0)
+
+
+def enter_network_of(pid: int) -> None:
+    namespace = Path(f"/proc/{pid}/ns/net")
+    if not namespace.samefile("/proc/self/ns/net"):
+        from tests.links.network import enter
+
+        enter(namespace)
 
 
 def supervise_command(connection: socket.socket) -> None:
