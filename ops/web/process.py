@@ -27,6 +27,7 @@ from ops.web.rooms.app import part
 from ops.web.rooms.live.grant_log import FollowedGrantLog
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build
 
 GRACE_S = 3
@@ -115,6 +116,7 @@ def serve(
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower.why_not_ready, lambda: has_peers and config.logged.is_active)
     if interface.socket is not None:
+        app = with_proxy_scheme(app)
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
     settings = uvicorn.Config(
         app, log_config=None, access_log=False, server_header=False, proxy_headers=False,

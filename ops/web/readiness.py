@@ -18,7 +18,7 @@ from ops.text.translations import texts_of
 from ops.web import sessions
 from ops.web.api.problems import RETRY_AFTER_S, unavailable
 from ops.web.authentication import UserSessions
-from ops.web.security_middleware import is_api_call
+from ops.web.security_middleware import is_api_call, is_from_proxy
 
 READY_PATH: Final = "/readyz"
 
@@ -50,6 +50,8 @@ class ReadinessMiddleware:
         if path in (sessions.SIGN_IN, sessions.STATUS) or path.startswith("/static/"):
             return False  # the console's link must work without a primary
         connection = HTTPConnection(scope)
+        if is_from_proxy(scope) and connection.headers.get(sessions.USER_HEADER):
+            return True  # otherwise the proxy's users would stay here, and never see their bookings
         cookie = connection.cookies.get(sessions.cookie_name(connection))
         if not cookie:
             return False

@@ -83,14 +83,24 @@ class _SecurityMiddleware:
                     headers["Location"] = urlsplit(headers["Location"])._replace(scheme="", netloc="").geturl()
             await send(message)
 
-        if is_from_proxy(scope) and Headers(scope=scope).get("x-forwarded-proto") == "https":
-            scope["scheme"] = "https" if scope["type"] == "http" else "wss"
         if not is_api_call(scope) and _is_cross_site(scope):
             await PlainTextResponse("cross-site request refused", 403)(scope, receive, send_guarded)
         elif scope["type"] == "websocket":
             await self._app(scope, receive, send)
         else:
             await self._app(scope, limit_body(receive, BODY_BYTES_MAX), send_guarded)
+
+
+def with_proxy_scheme(app: ASGIApp) -> ASGIApp:
+    """Give requests the scheme that the proxy reports. Apply this last: the session cookie's name depends on it."""
+
+    async def set_scheme(scope: Scope, receive: Receive, send: Send) -> None:
+        is_proxied = scope["type"] != "lifespan" and is_from_proxy(scope)
+        if is_proxied and Headers(scope=scope).get("x-forwarded-proto") == "https":
+            scope["scheme"] = "https" if scope["type"] == "http" else "wss"
+        await app(scope, receive, send)
+
+    return set_scheme
 
 
 def is_from_proxy(scope: Scope) -> bool:
