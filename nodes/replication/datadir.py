@@ -272,7 +272,8 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
         for member in members_to_consult(local_knowledge.values()) - local_knowledge.keys():
             raise RegisterMissing(
                 f"the last primary may be known only by server {member.node} as of epoch {newest.epoch}: copy its "
-                f"data directory (incarnation {member.incarnation}) to this machine"
+                f"data directory (incarnation {member.incarnation}) to this machine; if it is lost, run "
+                "`aulario backup --final` on a remaining server, and restore that backup"
             )
         registers = (stored_register, *(log_knowledge.register for log_knowledge in local_knowledge.values()))
         register = _seeded([candidate for candidate in registers if candidate is not None])

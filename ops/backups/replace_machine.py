@@ -23,7 +23,8 @@ from ops.cluster.grants.commands import open_store, warn_if_local
 from ops.cluster.grants.store import COMPROMISED
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, principals_on
-from ops.cluster.status_polling import observe
+from ops.cluster.status_machines import connected_processes
+from ops.cluster.status_polling import label, observe
 from ops.config.application_lookup import kinds_of
 from ops.config.directory import next_config
 from ops.config.local_servers import is_local_host
@@ -175,11 +176,21 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
     if in_sync and set(in_sync) <= names:
         raise CommandExit(
             f"only machine {machine.name} has the newest events, so no other server can take over; "
-            f"repair it, or accept their loss, {restore_advice}",
+            f"repair it, or, to accept their loss, {restore_advice}",
             REFUSED,
         )
-    if not compromised and any(server["alive"] for server in status["servers"] if server["name"] in names):
+    connected = connected_processes(status)  # its HTTP port may be closed to this machine
+    servers = [server for server in status["servers"] if server["name"] in names]
+    if not any(server["alive"] or label(server) in connected for server in servers):
+        return
+    if not compromised:
         raise CommandExit(f"machine {machine.name} is still running; stop it first, or pass --compromised", REFUSED)
+    # A primary whose keys are revoked here would remove this server from the in-sync set, and nobody could take over.
+    if not any(server["active"] for server in status["servers"] if server not in servers):
+        raise CommandExit(
+            f"machine {machine.name} may still be the primary; switch it off, or run `aulario switchover` there",
+            REFUSED,
+        )
 
 
 def _unrecorded_keys(config: ClusterConfig) -> list[PublicKeys]:

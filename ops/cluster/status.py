@@ -16,7 +16,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from ops.cluster.digest_status import agreement, digest_lines
 from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
-from ops.cluster.status_machines import connected_processes, connection_warnings, difference_warnings
+from ops.cluster.status_machines import abbreviate_list, connected_processes, connection_warnings, difference_warnings
 from ops.cluster.status_polling import is_expected, label, observe, processes_in, strangers, unreadiness
 from ops.cluster.status_web import observe_web
 from ops.config.directory import read_processes, running_config
@@ -172,11 +172,14 @@ def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> 
             "the servers computed different states from the same log: fix the application, "
             "then restart each server in turn after deleting its snapshots"
         )
-    for faculty in cluster_status["faculties"]:
-        for server in live_servers:
+    for server in live_servers:
+        faculties_by_endpoints: dict[str, list[str]] = {}
+        for faculty in cluster_status["faculties"]:
             silent = (faculty["unreached"] or {}).get(server["name"])
             if silent and label(server) not in disallowed:
-                yield f"{label(server)} does not answer {label(faculty)} at {' and '.join(silent)}"
+                faculties_by_endpoints.setdefault(" and ".join(silent), []).append(label(faculty))
+        for endpoints, faculties in faculties_by_endpoints.items():
+            yield f"{label(server)} does not answer {abbreviate_list(faculties)} at {endpoints}"
 
 
 def _lock_holder(process: dict[str, Any]) -> int | None:

@@ -20,7 +20,7 @@ def difference_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any]
     for place, settings in settings_by_place.items():
         yield f"the configuration differs on {place}: {', '.join(settings)}"
     if settings_by_place:
-        yield "  make these settings equal in every aulario.toml, then restart the processes that use the old values"
+        yield "  make these settings equal in every aulario.toml, then restart the processes with old values"
 
     kinds_by_place = _find_outliers(config, processes, "key_digests", AllowList(config.keys).digests)
     for place, kinds in kinds_by_place.items():
@@ -77,17 +77,17 @@ def connection_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any]
         return  # the table shows which other processes are down
     machine_of = _machines_by_process(config)
     connected = connected_processes(cluster_status)
-    has_run = any(process.get("epoch") for process in processes)
     missing: dict[str, list[Plain]] = {}
     for process in processes:
         if not process["alive"] and is_expected(process) and process["foreign"] is None:
             missing.setdefault(machine_of[label(process)].name, []).append(process)
+    stopped_machines = []
     for machine in machines:
         if machine.name not in missing:
             continue
         labels = [label(process) for process in missing[machine.name]]
         urls = [process["http"] for process in missing[machine.name]]
-        yield f"no answer from {_describe_place(labels, machine_of)} at {_shorten(urls)}"
+        yield f"no answer from {_describe_place(labels, machine_of)} at {abbreviate_list(urls)}"
         if connected.intersection(labels):
             yield "  a server is connected to it, so open its HTTP ports to this machine, or resume it if it is paused"
             continue
@@ -95,8 +95,9 @@ def connection_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any]
             yield f"  on {machine.host}, restart the services or `aulario up`, and check the firewall"
             continue
         yield f"  on {machine.host}, start the services or `aulario up`, and check the firewall"
-        if has_run:
-            yield f"  if the machine is lost, {_replacement_advice(machine, cluster_option)}"
+        stopped_machines.append(machine)
+    if any(process.get("epoch") for process in processes):  # otherwise they have not joined yet
+        yield from _replacement_advice(stopped_machines, cluster_status, cluster_option)
 
 
 def connected_processes(cluster_status: Mapping[str, Any]) -> set[str]:
@@ -104,12 +105,36 @@ def connected_processes(cluster_status: Mapping[str, Any]) -> set[str]:
     return {name for server in cluster_status["servers"] for name in server["connected"] or ()}
 
 
-def _replacement_advice(machine: Machine, cluster_option: str) -> str:
-    if machine.has_witness and machine.servers:
-        return f"run `aulario backup TARGET {cluster_option}` on a surviving server, then `aulario restore`"
-    if machine.has_witness:
-        return f"stop all servers and run: aulario replace-witness new {cluster_option}"
-    return f"run on a surviving server: aulario replace-machine {machine.name} {cluster_option}"
+def _replacement_advice(
+    machines: Sequence[Machine], cluster_status: Mapping[str, Any], cluster_option: str
+) -> Iterator[str]:
+    """Yield the commands to run if these machines are lost for good."""
+    if _needs_restore(machines, cluster_status):
+        names = " and ".join(machine.name for machine in machines)
+        subject = f"machines {names} are" if len(machines) > 1 else f"machine {names} is"
+        yield f"if {subject} lost, the cluster must be restored from a backup with `aulario restore`"
+        if any(server["alive"] for server in cluster_status["servers"]):
+            yield f"  first, on a surviving server: aulario backup --final TARGET {cluster_option}"
+        return
+    for machine in machines:
+        if machine.has_witness:
+            remedy = f"stop all servers and run: aulario replace-witness new {cluster_option}"
+        else:
+            remedy = f"run on a surviving server: aulario replace-machine {machine.name} {cluster_option}"
+        yield f"if machine {machine.name} is lost, {remedy}"
+
+
+def _needs_restore(lost_machines: Sequence[Machine], cluster_status: Mapping[str, Any]) -> bool:
+    """Return whether the loss includes every in-sync server, or the witness and a server that its rebuild needs."""
+    if "witness" not in cluster_status:
+        return False  # NATS has the log
+    newest = max(*cluster_status["servers"], cluster_status["witness"], key=lambda process: process["epoch"] or 0)
+    in_sync = set(newest["in_sync"] or ())
+    lost_servers = {server.name for machine in lost_machines for server in machine.servers}
+    for machine in lost_machines:
+        if machine.has_witness:
+            return bool(machine.servers or in_sync & lost_servers)
+    return bool(in_sync) and in_sync <= lost_servers
 
 
 def _machines_by_process(config: ClusterConfig) -> dict[str, Machine]:
@@ -124,10 +149,10 @@ def _machines_by_process(config: ClusterConfig) -> dict[str, Machine]:
 def _describe_place(labels: Sequence[str], machine_of: Mapping[str, Machine]) -> str:
     """Return a text such as `machine b (server-b, web-b)`, or only the processes if the cluster has one machine."""
     if len({machine.name for machine in machine_of.values()}) == 1:
-        return _shorten(labels)
+        return abbreviate_list(labels)
     names = dict.fromkeys(machine_of[process].name for process in labels)
-    return f"machine {' and '.join(names)} ({_shorten(labels)})"
+    return f"machine {' and '.join(names)} ({abbreviate_list(labels)})"
 
 
-def _shorten(items: Sequence[str]) -> str:
+def abbreviate_list(items: Sequence[str]) -> str:
     return ", ".join(items) if len(items) <= 3 else f"{', '.join(items[:2])} and {len(items) - 2} more"

@@ -9,7 +9,6 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
@@ -24,6 +23,7 @@ from nodes.process.parent_death import die_with_parent
 from ops.cluster.status_polling import observe, unreadiness
 from ops.config.directory import next_config, read_processes
 from ops.lab.check_results import UnsupportedHost
+from tests.fork_server import command_prefix
 from tests.links import network
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ, wait_for, wait_for_exit
 
@@ -48,11 +48,21 @@ def commands_in(page: str, heading: str) -> list[Command]:
     return commands
 
 
+def replacement_of(lost: str, survivor: str) -> list[Command]:
+    """Return the guide's commands, in which `b` is lost and `a` survives, for another server."""
+    commands = []
+    for machine, text in commands_in("install.md", "Replace a server's machine"):
+        text = re.sub(r"\bb\b", lost, text).replace(ADDRESSES["b"], ADDRESSES[lost])
+        commands.append(Command({"a": survivor, "b": lost}.get(machine, machine), text))
+    return commands
+
+
 class Machines:
     """Run commands on the machines. `scp` copies between their home directories."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, profile: str) -> None:
         self._root = root
+        self._profile = profile
         self._running: dict[str, subprocess.Popen[bytes]] = {}
         self._numbers = count()
         for name in ADDRESSES:
@@ -108,6 +118,13 @@ class Machines:
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
 
+    def unplug(self, machine: str) -> None:
+        """Disconnect a machine. As after a power cut, its peers get no answer, not even a reset."""
+        network.ip(f"link set data-{NAMESPACES[machine]} down", host=network.SWITCH)
+
+    def plug_in(self, machine: str) -> None:
+        network.ip(f"link set data-{NAMESPACES[machine]} up", host=network.SWITCH)
+
     def destroy(self, machine: str) -> Path:
         """Kill a machine's processes and give it an empty home directory. Return the path of the old one."""
         self._kill(machine)
@@ -132,8 +149,8 @@ class Machines:
     def _options(self, machine: str, command: str) -> dict:
         arguments = shlex.split(command)
         if arguments[0] == "aulario":
-            arguments[:1] = sys.executable, "-m", "ops.cli"
-        settings = {"AULARIO_TIMING_PROFILE": "slow"}
+            arguments[:1] = command_prefix()
+        settings = {"AULARIO_TIMING_PROFILE": self._profile}
         return {"args": arguments, "cwd": self.home(machine), "env": environ(settings), "stdin": subprocess.DEVNULL}
 
     def _start(self, machine: str, command: str) -> None:
@@ -159,6 +176,7 @@ class Machines:
 def _connect() -> None:
     """Put the machines, and the test itself, on one network."""
     network.ip("link add data type bridge", "link set data up", "addr add 10.0.0.1/24 dev data", host=network.SWITCH)
+    network.ip("link set lo up", host=network.SWITCH)
     for host in network.HOSTS:
         network.join_bridge(host, "data")
     for machine, address in ADDRESSES.items():
@@ -166,11 +184,11 @@ def _connect() -> None:
 
 
 @contextmanager
-def machines_in(root: Path) -> Iterator[Machines]:
+def machines_in(root: Path, profile: str = "slow") -> Iterator[Machines]:
     """Create the machines, with nothing installed. Skip the test if this host has no network namespaces."""
     try:
         with network.hosts(_connect):
-            machines = Machines(root)
+            machines = Machines(root, profile)
             try:
                 yield machines
             finally:

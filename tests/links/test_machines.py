@@ -22,7 +22,7 @@ from zmq.utils.monitor import recv_monitor_message
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import principal
 from nodes.keys.secret_keys import load_secret
-from tests.links.machines import ADDRESSES, Command, commands_in, machines_in
+from tests.links.machines import ADDRESSES, commands_in, machines_in, replacement_of
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
 from tests.web.client import Client
 
@@ -48,15 +48,6 @@ def programs_on(machines, machine):
 
 def wait_for_programs(machines, machine, programs):
     wait_for(lambda: set(programs) <= programs_on(machines, machine), f"the bookings in the log of {machine}")
-
-
-def replacement_of(lost, survivor):
-    """Return the guide's commands, in which `b` is lost and `a` survives, for another server."""
-    commands = []
-    for machine, text in REPLACE_B:
-        text = re.sub(r"\bb\b", lost, text).replace(ADDRESSES["b"], ADDRESSES[lost])
-        commands.append(Command({"a": survivor, "b": lost}.get(machine, machine), text))
-    return commands
 
 
 def replace_witness(machines):
@@ -214,16 +205,18 @@ def test_grants_from_a_compromised_machine_are_revoked(machines):
     other_token = machines.run("b", "aulario web token new signs").strip()
 
     assert "is still running" in machines.attempt("b", "aulario replace-machine a").stderr
+    assert "may still be the primary" in machines.attempt("b", "aulario replace-machine a --compromised").stderr
+    machines.run("a", "aulario switchover")
     output = machines.run("b", "aulario replace-machine a --compromised")
     machines.run("b", "scp a.keys 10.0.0.13:")
     machines.run("witness", "aulario accept-machine a.keys")
 
     assert "sis" in output
     assert "signs" not in output
-    with machines.on("b"):
-        headers = {"Authorization": f"Bearer {other_token}"}
-        wait_for(lambda: Client(SITE).get("/api/rooms", headers).status == 200, "the other token")
+    book(machines, "b", "Biology")
     wait_for(lambda: not grants.accepted_by("b"), "the end of the grants")
+    with machines.on("b"):  # an interface that is not ready would refuse this token too
+        assert Client(SITE).get("/api/rooms", {"Authorization": f"Bearer {other_token}"}).status == 200
 
 
 def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(machines):

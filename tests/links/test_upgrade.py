@@ -14,7 +14,7 @@ from ops.cluster.launcher import process_command
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import LaunchOptions, Supervisor
 from ops.lab.check_results import UnsupportedHost
-from tests.links.machines import ADDRESSES, machines_in
+from tests.links.machines import ADDRESSES, machines_in, replacement_of
 from tests.process.running_cluster import wait_for
 from tests.prove.upgrade import LAST_RELEASE, extract_release, run_release
 from tests.web.client import Client
@@ -207,3 +207,17 @@ def test_tokens_sessions_and_feeds_survive_an_upgrade_and_the_loss_of_their_mach
 
     assert sorted(row["transaction_id"] for row in machines.allocations("b")) == sorted(users.booked)
     assert users.booked[-1] in machines.run("b", "aulario replay --person portal -o json")
+
+
+@pytest.mark.prove
+@pytest.mark.parametrize(("lost", "survivor"), [("a", "b"), ("b", "a")])
+def test_a_machine_is_replaced_while_the_others_still_run_the_last_release(cluster, lost, survivor):
+    machines = cluster.machines
+    cluster.run_release("request", "--faculty", 1, "Algebra", 1, 0)
+    cluster.destroy(lost)
+    wait_for(lambda: machines.status(survivor)["witness"]["in_sync"] == [survivor], "the failover")
+
+    machines.follow(replacement_of(lost, survivor))
+    machines.wait_until_ready()
+    machines.run(lost, "aulario request --faculty 1 Biology 1 0")
+    wait_for(lambda: {row["program"] for row in machines.allocations(lost)} == {"Algebra", "Biology"}, "both bookings")

@@ -84,7 +84,7 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     assert "the configuration differs on machine b (server-b, web-b): servers\n" in machines.status().stderr
 
     machines.stop("witness")
-    machines.wait_for_warning("if the machine is lost, stop all servers")
+    machines.wait_for_warning("if machine witness is lost, stop all servers")
     shutil.rmtree(tmp_path / "witness")
     machines.join("witness")
     machines.start("witness")

@@ -24,8 +24,8 @@ THREE_MACHINES = {"a": "127.0.0.2", "b": "127.0.0.3", "witness": "127.0.0.4"}
 class Cluster:
     """A healthy cluster's reports, which a test changes or removes before it runs the command."""
 
-    def __init__(self, directory, monkeypatch, hosts):
-        config = one_host(directory, cluster_id="c", faculties=1, base_port=20_000)
+    def __init__(self, directory, monkeypatch, hosts, faculties=1):
+        config = one_host(directory, cluster_id="c", faculties=faculties, base_port=20_000)
         (directory / "aulario.toml").write_text(render(with_hosts(config, hosts) if hosts else config, directory))
         self.directory = directory
         self.config = config = load(directory / "aulario.toml", {}, {})
@@ -108,6 +108,14 @@ def test_unreachable_port_is_named_with_the_server_that_needs_it(cluster):
     assert cluster.warnings().startswith(f"server-b cannot connect to server-a at {endpoint}\n")
 
 
+def test_faculties_that_cannot_reach_a_server_share_one_warning(tmp_path, monkeypatch):
+    cluster = Cluster(tmp_path, monkeypatch, THREE_MACHINES, faculties=5)
+    endpoint = cluster.config.server("b").requests
+    for number in range(1, 6):
+        cluster.reports[f"faculty-{number}"] = {"kind": "faculty", "id": number, "unreached": {"b": [endpoint]}}
+    assert cluster.warnings() == f"server-b does not answer faculty-1, faculty-2 and 3 more at {endpoint}\n"
+
+
 def test_server_with_a_blocked_http_port_is_silent_and_needs_no_replacement(cluster):
     cluster.stop("server-b", "web-b")
     cluster.reports["server-a"]["connected"] = ["server-b", "witness"]
@@ -121,13 +129,29 @@ def test_server_with_a_blocked_http_port_is_silent_and_needs_no_replacement(clus
     [
         (THREE_MACHINES, ["server-b", "web-b"], "aulario replace-machine b"),
         (THREE_MACHINES, ["witness", "faculty-1"], "aulario replace-witness"),
-        ({"a": "127.0.0.2", "b": "127.0.0.3"}, ["server-b", "web-b", "witness", "faculty-1"], "aulario backup"),
+        ({"a": "127.0.0.2", "b": "127.0.0.3"}, ["server-b", "web-b", "witness", "faculty-1"], "aulario backup --final"),
     ],
 )
 def test_lost_machine_gets_the_command_that_replaces_it(tmp_path, monkeypatch, hosts, lost, command):
     cluster = Cluster(tmp_path, monkeypatch, hosts)
     cluster.stop(*lost)
     assert command in cluster.warnings()
+
+
+@pytest.mark.parametrize(
+    ("in_sync", "lost", "needs_restore"),
+    [
+        (["a", "b"], ["server-b", "web-b", "witness", "faculty-1"], True),
+        (["a"], ["server-b", "web-b", "witness", "faculty-1"], False),
+        (["b"], ["server-b", "web-b"], True),
+    ],
+)
+def test_restore_is_advised_only_if_a_replacement_would_be_refused(cluster, in_sync, lost, needs_restore):
+    for name in ("server-a", "witness"):
+        cluster.reports[name]["in_sync"] = in_sync
+    cluster.stop(*lost)
+    assert ("aulario backup --final" in cluster.warnings()) == needs_restore
+    assert ("aulario replace-" in cluster.warnings()) != needs_restore
 
 
 def test_idle_primary_without_backup_and_witness_cannot_commit(cluster):
