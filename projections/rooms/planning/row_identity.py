@@ -87,5 +87,6 @@ def is_resized(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
     has_same_start = short & -short == long & -long
     has_consecutive_weeks = bool(short & (short >> 1))
     if has_same_id and has_consecutive_weeks:
-        return has_same_hours or has_same_start
+        is_beside_classes = row.origin.is_beside_classes or booking.origin.is_beside_classes
+        return has_same_hours or has_same_start or is_beside_classes
     return has_same_hours and (has_same_start or 2 * (short & long).bit_count() >= (short | long).bit_count())

@@ -103,6 +103,9 @@ class RowPairing:
             self._pair_across_faculties(bookings, ids)
         self._pair_regrouped(own)
         self._mark_reused_ids(active, ids)
+        # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
+        listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
+        self._pair_matching(listed, ids.stable_id, _may_be_same_activity)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""

@@ -90,6 +90,20 @@ def test_shortened_row_that_keeps_only_its_registration_number_is_a_conflict(reg
     assert registrar.preview("50123,Water,01,20,Tu 8-10,1-2", IDS).rows[0].conflict == Conflict.AMBIGUOUS
 
 
+def test_denial_under_an_earlier_name_does_not_give_a_row_a_second_room(registrar):
+    registrar.send("50123,Hydrology,01,200,Mo 8-10,", IDS)
+    registrar.send("50123,Water,01,20,Tu 8-10,", IDS)
+    registrar.send("50123,Hydrology,01,20,Mo 8-10,", IDS)
+    assert (registrar.kinds(), registrar.names()) == (["conflicting"], {"Water 01"})
+
+
+def test_short_course_among_classes_follows_its_id_to_other_weeks_and_hours(registrar):
+    other_row = "\n50124,Law,01,20,Fr 8-10,"
+    registrar.send("50123,Art,01,20,Mo 8-10,1-7" + other_row, IDS)
+    registrar.send("50123,Art,01,20,Tu 8-10,9-10" + other_row, IDS)
+    assert registrar.kinds() == ["changed", "unchanged"]
+
+
 def test_large_row_numbers_are_recognized_when_they_shift(registrar):
     registrar.send("9001,Art,A,20,Mo 8-10,\n9002,Law,A,20,Mo 8-10,", IDS)
     registrar.send("9001,Law,A,21,Mo 8-10,\n9002,Bio,A,20,Mo 8-10,", IDS)
