@@ -204,7 +204,9 @@ class Story:
         reported |= {booking.transaction_id for booking in preview.unlisted}
         for transaction_id, section in after.items():
             assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
-        if self.is_activated and registrar.seq > first_seq and self.random.random() < 0.25:
+        # An import that only dismissed denials cannot be undone.
+        only_dismisses = not preview.pending and all(booking.is_denied for booking in preview.withdrawn)
+        if self.is_activated and registrar.seq > first_seq and not only_dismisses and self.random.random() < 0.25:
             self.undo(before)
         # A change that found no room may find one that the same import freed.
         elif not any(
