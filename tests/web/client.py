@@ -160,7 +160,7 @@ class Client(Element):
             **({} if method == "GET" else {"Origin": self._site_url}),
             **(headers or {}),
         }
-        with closing(HTTPConnection(urlsplit(url).netloc, timeout=WITHIN_S)) as connection:
+        with closing(self._connect(urlsplit(url).netloc)) as connection:
             connection.request(method, _escaped(url.removeprefix(self._site_url)), body, all_headers)
             reply = connection.getresponse()
             response = Response(method, url, reply.status, reply.headers, reply.read())
@@ -174,6 +174,9 @@ class Client(Element):
             return response
         target = urljoin(url, response.headers["Location"])
         return self.request(method, target, body, headers) if response.status in (307, 308) else self.get(target)
+
+    def _connect(self, address: str) -> HTTPConnection:
+        return HTTPConnection(address, timeout=WITHIN_S)
 
     # -- navigation
 

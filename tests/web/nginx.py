@@ -6,7 +6,7 @@ import grp
 import os
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -78,46 +78,61 @@ class Addresses(NamedTuple):
 @contextmanager
 def nginx(directory: Path) -> Iterator[Addresses]:
     """Run nginx as a proxy for `directory/web.sock`. It runs as nobody if the tests run as root."""
-    program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-    if program is None or shutil.which("openssl") is None:
-        pytest.skip("there is no nginx or no openssl on this host: apt-get install nginx-light openssl")
-    subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-         "-subj", f"/CN={HOST}", "-keyout", directory / "rooms.key", "-out", directory / "rooms.crt"],
-        check=True, capture_output=True,
-    )  # fmt: skip
+    create_certificate(directory / "rooms", HOST)
     (directory / "rooms.htpasswd").write_bytes(PASSWORDS)
     base = free_base_port(4)
     ports, sign_in = Addresses(base, base + 1, base + 2), base + 3
     listens = f"listen 127.0.0.1:{ports.service} ssl; listen 127.0.0.1:{ports.plain};"
+    paths = {"/srv/aulario-web/": f"{directory}/", "/etc/nginx/": f"{directory}/"}
+    service = {"listen 443 ssl;": listens, "127.0.0.1:4180": f"127.0.0.1:{sign_in}"}
+    passwords = {"listen 443 ssl;": f"listen 127.0.0.1:{ports.passwords} ssl;"}
     servers = [
         SIGN_IN_SERVICE % sign_in,
-        _localized_config("sign-in-service.conf", directory, listens).replace("127.0.0.1:4180", f"127.0.0.1:{sign_in}"),
-        _localized_config("passwords.conf", directory, f"listen 127.0.0.1:{ports.passwords} ssl;"),
+        documented_config("sign-in-service.conf", paths | service),
+        documented_config("passwords.conf", paths | passwords),
     ]
-    (directory / "nginx.conf").write_text(CONFIGURATION % "".join(servers))
-    user = f"user nobody {grp.getgrgid(NOBODYS_GROUP).gr_name};" if os.geteuid() == 0 else ""
-    process = subprocess.Popen(
-        [program, "-p", directory, "-e", "nginx.log", "-c", "nginx.conf", "-g", user],
-        preexec_fn=partial(die_with_parent, os.getpid()),
-    )  # fmt: skip
+    user = f"nobody {grp.getgrgid(NOBODYS_GROUP).gr_name}" if os.geteuid() == 0 else None
+    process = start_nginx(directory, "".join(servers), user)
     try:
-        wait_for(lambda: (directory / "nginx.pid").exists() or process.poll(), "an nginx that listens")
-        assert process.poll() is None, (directory / "nginx.log").read_text()
         yield ports
     finally:
         process.terminate()
         process.wait(WITHIN_S)
 
 
-def _localized_config(name: str, directory: Path, listens: str) -> str:
-    """Return a documented configuration with the test's paths and port."""
+def start_nginx(directory: Path, servers: str, user: str | None) -> subprocess.Popen[bytes]:
+    """Start nginx in a process group of its own, with its files in `directory`, and wait until it listens."""
+    (directory / "nginx.conf").write_text(CONFIGURATION % servers)
+    process = subprocess.Popen(
+        [_find_program("nginx"), "-p", directory, "-e", "nginx.log", "-c", "nginx.conf",
+         "-g", f"user {user};" if user else ""],
+        preexec_fn=partial(die_with_parent, os.getpid()), process_group=0,
+    )  # fmt: skip
+    wait_for(lambda: (directory / "nginx.pid").exists() or process.poll(), "an nginx that listens")
+    assert process.poll() is None, (directory / "nginx.log").read_text()
+    return process
+
+
+def create_certificate(path: Path, name: str, authority: Path | None = None) -> None:
+    """Write `path`.crt and `path`.key. The certificate is self-signed, unless `authority` is the path of another."""
+    command = [_find_program("openssl"), "req", "-x509", "-nodes", "-subj", f"/CN={name}"]
+    command += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-keyout", f"{path}.key", "-out", f"{path}.crt"]
+    if authority is not None:
+        command += ["-CA", f"{authority}.crt", "-CAkey", f"{authority}.key"]
+    subprocess.run(command, check=True, capture_output=True)
+
+
+def documented_config(name: str, replacements: Mapping[str, str]) -> str:
+    """Return a configuration in docs/nginx with the test's paths and addresses."""
     block = (DOCUMENTED / name).read_text(encoding="utf-8")
-    for documented, replacement in (
-        ("listen 443 ssl;", listens),
-        ("/srv/aulario-web/", f"{directory}/"),
-        ("/etc/nginx/", f"{directory}/"),
-    ):
+    for documented, replacement in replacements.items():
         assert documented in block
         block = block.replace(documented, replacement)
     return block
+
+
+def _find_program(name: str) -> str:
+    program = shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
+    if program is None:
+        pytest.skip(f"there is no {name} on this host: apt-get install nginx-light openssl")
+    return program
