@@ -26,7 +26,7 @@ def machine_loss(output: str) -> None:
     with TemporaryDirectory() as root, campus_in(Path(root), profile="default") as campus:
         for machine in (*SERVERS, "witness"):
             was_primary = campus.machines.status()["witness"]["primary"] == machine
-            outage = campus.lose(machine)
+            outage = campus.lose(machine, call_interval_s=0.25)
             campus.check_replay(machine)
             for user, traffic in outage.traffic.items():
                 rows.append(

@@ -22,7 +22,6 @@ from tests.web.client import Client
 SERVERS = ("a", "b")
 COORDINATOR, TOKEN, IMPORT_TOKEN = "Coordinator", "events", "sis"
 IMPORT_ROWS = 1_000
-CALL_INTERVAL_S = 0.25
 CALLS_AT_ONCE = 8
 
 
@@ -34,9 +33,9 @@ class Call(NamedTuple):
 class Traffic:
     """Call a function at a fixed rate, without waiting for earlier calls, as independent users do."""
 
-    def __init__(self, function: Callable[[], None]) -> None:
+    def __init__(self, function: Callable[[], None], interval_s: float) -> None:
         self.calls: list[Call] = []
-        self._function = function
+        self._function, self._interval_s = function, interval_s
         self._is_stopping = Event()
         self._pool = ThreadPoolExecutor(1 + CALLS_AT_ONCE)
         self._scheduler = self._pool.submit(self._schedule)
@@ -67,7 +66,7 @@ class Traffic:
 
     def _schedule(self) -> None:
         running: list[Future[None]] = []
-        while not self._is_stopping.wait(CALL_INTERVAL_S):
+        while not self._is_stopping.wait(self._interval_s):
             for future in [future for future in running if future.done()]:
                 future.result()
                 running.remove(future)
@@ -139,10 +138,10 @@ class Campus:
         for row, section in zip(rows, result["sections"], strict=True):
             self.confirmed[row["program"]] = section["rooms"][0], IMPORT_TOKEN
 
-    def lose(self, machine: str) -> Outage:
+    def lose(self, machine: str, call_interval_s: float = 1.0) -> Outage:
         """Destroy a machine and its directory in the middle of an import, and wait until everyone is served again."""
         faculty_id, importer = next(self._import_faculties), self.proxies.client()
-        with self._traffic() as traffic, ThreadPoolExecutor(1) as pool:
+        with self._traffic(call_interval_s) as traffic, ThreadPoolExecutor(1) as pool:
             running_import = pool.submit(self.import_list, importer, faculty_id, IMPORT_ROWS)
             wait_for(lambda: running_import.done() or self._has_requests(faculty_id), "the import's first rows")
             self.machines.unplug(machine)
@@ -173,11 +172,11 @@ class Campus:
         assert not replayed - expected, f"doubled or never confirmed: {list(replayed - expected)[:5]}"
 
     @contextmanager
-    def _traffic(self) -> Iterator[dict[str, Traffic]]:
+    def _traffic(self, interval_s: float) -> Iterator[dict[str, Traffic]]:
         with (
-            closing(Traffic(self.book_with_form)) as forms,
-            closing(Traffic(self.book_with_token)) as api_calls,
-            closing(Traffic(self.read_feed)) as feed_reads,
+            closing(Traffic(self.book_with_form, interval_s)) as forms,
+            closing(Traffic(self.book_with_token, interval_s)) as api_calls,
+            closing(Traffic(self.read_feed, interval_s)) as feed_reads,
         ):
             traffic = {"coordinator": forms, "token": api_calls, "feed": feed_reads}
             for users in traffic.values():
