@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 import click
 
-from ops.terminal.exit_codes import USAGE, CommandExit, leave_with
+from ops.terminal.exit_codes import USAGE, CommandExit, run_and_exit
 from ops.terminal.help_text import put_examples_first
 from ops.terminal.lazy_group import LazyGroup
-from ops.terminal.streams import ready_streams
+from ops.terminal.streams import install_safe_streams
 
 
 class _LazyCommand(NamedTuple):
@@ -136,11 +136,11 @@ def _check_arguments(arguments: Sequence[str]) -> None:
 def main(arguments: Sequence[str] | None = None) -> None:
     """Run the command and exit. `arguments` defaults to `sys.argv`; expected errors are printed to stderr."""
     arguments = sys.argv[1:] if arguments is None else arguments
-    ready_streams()
-    leave_with(lambda: _run(arguments))
+    install_safe_streams()
+    run_and_exit(lambda: _run_cli(arguments))
 
 
-def _run(arguments: Sequence[str]) -> object:
+def _run_cli(arguments: Sequence[str]) -> object:
     _check_arguments(arguments)
     return cli.main(arguments, prog_name="aulario", standalone_mode=False)
 

@@ -129,7 +129,7 @@ def supervise_command(connection: socket.socket) -> None:
 
 
 def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:
-    from ops.cluster.forked_process import run_as
+    from ops.cluster.forked_process import run_cli_in_forked_child
 
     os.setpgid(0, 0)
     for number, descriptor in enumerate(streams):
@@ -138,7 +138,7 @@ def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams
     os.environ.clear()
     os.environ.update(environ)
     time.tzset()
-    run_as([sys.executable, "-m", "ops.cli", *arguments], arguments, environ)
+    run_cli_in_forked_child([sys.executable, "-m", "ops.cli", *arguments], arguments, environ)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import pytest
 
-from ops.cluster.prometheus.command import is_ready, observed_url
+from ops.cluster.prometheus.command import is_ready, prometheus_url
 from tests.observability.queries import GRAFANA, interpolate, numbers, panels
 from tests.process.running_cluster import RunningCluster, cluster, metrics, wait_for
 from tests.unit.ops.command import aulario, json_lines
@@ -66,7 +66,7 @@ def test_dashboard_shows_the_latency_and_the_failover_time(failover):
     queries = {panel["title"]: panel["targets"][0]["expr"] for panel in panels(GRAFANA / "dashboards/cluster.json")}
 
     def values_of(title):
-        return numbers(observed_url(running.config), interpolate(queries[title]))
+        return numbers(prometheus_url(running.config), interpolate(queries[title]))
 
     def latency_after_another_request():
         aulario("request", "--dir", running.directory, "--faculty", 1, "Chemistry", 1, 0, "--new")

@@ -12,8 +12,8 @@ from grafana.source.allocation import ALLOCATION_BOARD
 from grafana.source.build import to_json
 from grafana.source.cluster import CLUSTER_BOARD
 from grafana.source.messages import MESSAGES_BOARD
-from nodes.config.cluster import one_host
-from ops.cluster.prometheus.configuration import prometheus_yml
+from nodes.config.cluster import single_host_config
+from ops.cluster.prometheus.configuration import render_prometheus_yml
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
 
 ALERTMANAGER: Final = "127.0.0.1:9093"
@@ -21,12 +21,12 @@ ALERTMANAGER: Final = "127.0.0.1:9093"
 
 def generated() -> Mapping[Path, str]:
     """Return the text of each generated file, by its path under grafana/."""
-    cluster = one_host(Path("cluster").absolute(), cluster_id="aulario")
+    cluster = single_host_config(Path("cluster").absolute(), cluster_id="aulario")
     return {
         Path("dashboards/cluster.json"): to_json(CLUSTER_BOARD),
         Path("dashboards/allocation.json"): to_json(ALLOCATION_BOARD),
         Path("dashboards/messages.json"): to_json(MESSAGES_BOARD),
-        Path("prometheus/prometheus.yml"): prometheus_yml([cluster], alertmanager=ALERTMANAGER),
+        Path("prometheus/prometheus.yml"): render_prometheus_yml([cluster], alertmanager=ALERTMANAGER),
     }
 
 

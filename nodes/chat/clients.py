@@ -86,8 +86,8 @@ class MessageSender:
     """Send messages to groups, one at a time."""
 
     def __init__(self, caller: RpcClient) -> None:
-        self._caller = caller
-        self._storage = QuorumClient(caller)
+        self._rpc_client = caller
+        self._quorum_client = QuorumClient(caller)
         self._send_lock = asyncio.Lock()
         self._unlock_task: asyncio.Task[None] | None = None
 
@@ -98,35 +98,35 @@ class MessageSender:
         sent, RequestFailed if it was not.
         """
         text = text.replace("\r\n", "\n").strip()
-        if fault := wire.text_fault(text):
+        if fault := wire.text_error(text):
             raise RequestFailed(wire.INVALID, fault)
-        async with self._locked(group) as number:
+        async with self._holding_group_lock(group) as number:
             message = NumberedMessage(group, number, text, time.time_ns() // 1_000)
             try:
                 return await self._store_and_publish(message)
             except RequestFailed as error:
-                raise _send_error(message, error) from None
+                raise _as_delivery_error(message, error) from None
 
     async def send_again(self, message: NumberedMessage) -> int:
         """Retry the message of a DeliveryUnknown error. Return and raise as `send` does."""
         try:
-            async with self._locked(message.group):
+            async with self._holding_group_lock(message.group):
                 return await self._store_and_publish(message)
         except RequestFailed as error:
-            raise _send_error(message, error) from None
+            raise _as_delivery_error(message, error) from None
 
     async def _store_and_publish(self, message: NumberedMessage) -> int:
         group, number, text, sent_us = message
-        await self._storage.write(group, number, text, sent_us)
-        answer = await self._caller.ask(MANAGER, Publish(group, number, text), PUBLISHED_WITHIN_S)
+        await self._quorum_client.write(group, number, text, sent_us)
+        answer = await self._rpc_client.ask(MANAGER, Publish(group, number, text), PUBLISHED_WITHIN_S)
         screens: int = answer["screens"]
         return screens
 
     @asynccontextmanager
-    async def _locked(self, group: str) -> AsyncIterator[int]:
+    async def _holding_group_lock(self, group: str) -> AsyncIterator[int]:
         """Hold the group's write lock during the block, and yield its number, which becomes the message's number."""
         async with self._send_lock:
-            number: int = (await self._caller.ask(LOCKS, Lock(group), HELD_WITHIN_S))["number"]
+            number: int = (await self._rpc_client.ask(LOCKS, Lock(group), HELD_WITHIN_S))["number"]
             holding = asyncio.create_task(self._renew_lock(group, number))
             try:
                 yield number
@@ -136,24 +136,24 @@ class MessageSender:
 
     async def _unlock(self, group: str, number: int) -> None:
         with suppress(RequestFailed):
-            await self._caller.ask(LOCKS, Unlock(group, number), HOLD_S)
+            await self._rpc_client.ask(LOCKS, Unlock(group, number), HOLD_S)
 
     async def _renew_lock(self, group: str, number: int) -> None:
         while True:
             await asyncio.sleep(HOLD_S)
             with suppress(RequestFailed):
-                await self._caller.ask(LOCKS, Hold(group, number), HOLD_S)
+                await self._rpc_client.ask(LOCKS, Hold(group, number), HOLD_S)
 
     async def close(self) -> None:
         """Wait for the pending unlock and store writes."""
         if self._unlock_task is not None:
             await self._unlock_task
-        await self._storage.close()
+        await self._quorum_client.close()
 
 
-def _send_error(message: NumberedMessage, failure: RequestFailed) -> RequestFailed:
+def _as_delivery_error(message: NumberedMessage, failure: RequestFailed) -> RequestFailed:
     """Convert a transient failure to DeliveryUnknown, because the message may have been sent anyway."""
-    return DeliveryUnknown(message, failure) if failure.may_pass else failure
+    return DeliveryUnknown(message, failure) if failure.is_transient else failure
 
 
 class SubscriberClient:
@@ -167,7 +167,7 @@ class SubscriberClient:
         self._on_event = on_event
         self._wants_groups = False
         self._received_number = self._acknowledged_number = 0
-        self._presence: Mapping[str, int] = {}
+        self._online_counts: Mapping[str, int] = {}
         self._seen_messages: OrderedDict[tuple[str, int, str], None] = OrderedDict()
         self._ack_due = asyncio.Event()
         self._renewal_task: asyncio.Task[None] | None = None
@@ -180,7 +180,7 @@ class SubscriberClient:
         groups = await self._sign_in(request)
         self._subscription = request
         if self._renewal_task is None:
-            self._renewal_task = asyncio.create_task(self._renew())
+            self._renewal_task = asyncio.create_task(self._keep_lease_alive())
         return groups
 
     async def _sign_in(self, request: Any) -> Sequence[str]:
@@ -199,7 +199,7 @@ class SubscriberClient:
             self._renewal_task = None
             await self.caller.ask(MANAGER, request)
 
-    async def _renew(self) -> None:
+    async def _keep_lease_alive(self) -> None:
         """Renew the lease until cancelled, logging in again if it was lost."""
         is_away = False
         while True:
@@ -263,8 +263,8 @@ class SubscriberClient:
             self._on_event(ChatEvent("GROUPS", {"shown": dict(self.shown)}))
 
     def _update_presence(self, presence: Mapping[str, int]) -> None:
-        if presence != self._presence:
-            self._presence = presence
+        if presence != self._online_counts:
+            self._online_counts = presence
             self._on_event(ChatEvent("PRESENT", {"here": presence}))
 
     async def close(self) -> None:
@@ -282,17 +282,17 @@ class User:
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
         """Load the user's keys. Raises KeysError."""
-        self._screen = SubscriberClient(config, Principal(USER, name), sockets, on_event)
-        self.caller = self._screen.caller
-        self._writer = MessageSender(self.caller)
-        self.send = self._writer.send
-        self.send_again = self._writer.send_again
+        self._subscriber = SubscriberClient(config, Principal(USER, name), sockets, on_event)
+        self.caller = self._subscriber.caller
+        self._message_sender = MessageSender(self.caller)
+        self.send = self._message_sender.send
+        self.send_again = self._message_sender.send_again
         self.groups = self.caller.groups
 
     @property
     def shown(self) -> Mapping[str, int]:
         """Number of the last message that this client has shown, by group."""
-        return self._screen.shown
+        return self._subscriber.shown
 
     async def login(self, shown: Mapping[str, int] | None = None) -> Sequence[str]:
         """Log in (exercise operation OP1) and return the user's groups. Raises RequestFailed.
@@ -300,11 +300,11 @@ class User:
         To resume an earlier session in the same window or terminal, pass that User's `shown`. Any mapping, even an
         empty one, enables the GROUPS and PRESENT events (see ChatEvent).
         """
-        return await self._screen.subscribe(Login(shown=shown, counts=shown is not None))
+        return await self._subscriber.subscribe(Login(shown=shown, counts=shown is not None))
 
     async def logout(self) -> None:
         """Log out (exercise operation OP3). Raises RequestFailed."""
-        await self._screen.unsubscribe(Logout())
+        await self._subscriber.unsubscribe(Logout())
 
     async def members(self, group: str) -> Said:
         """Return the `members`, their `count` and those online (`here`) for one of the user's groups. Raises
@@ -314,8 +314,8 @@ class User:
 
     async def close(self) -> None:
         """Close the connections. Without `logout`, the user goes offline when the lease expires."""
-        await self._writer.close()
-        await self._screen.close()
+        await self._message_sender.close()
+        await self._subscriber.close()
 
 
 class Censor:
@@ -323,21 +323,21 @@ class Censor:
 
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets, on_event: OnEvent) -> None:
         """Load the moderator's keys. Raises KeysError."""
-        self._screen = SubscriberClient(config, Principal(CENSOR, name), sockets, on_event)
-        self.caller = self._screen.caller
+        self._subscriber = SubscriberClient(config, Principal(CENSOR, name), sockets, on_event)
+        self.caller = self._subscriber.caller
         self.groups = self.caller.groups
-        self.close = self._screen.close
+        self.close = self._subscriber.close
 
     async def follow(self, group: str, shown: Mapping[str, int] | None = None) -> None:
         """Start following a group (exercise operation OP4). `shown` is as in `User.login`.
 
         Raises RequestFailed, with code FOLLOWING if this client already follows another group.
         """
-        await self._screen.subscribe(Follow(group, shown))
+        await self._subscriber.subscribe(Follow(group, shown))
 
     async def stop(self) -> None:
         """Stop following the group (exercise operation OP5). Raises RequestFailed."""
-        await self._screen.unsubscribe(Unfollow())
+        await self._subscriber.unsubscribe(Unfollow())
 
 
 class Advertiser:
@@ -346,12 +346,12 @@ class Advertiser:
     def __init__(self, config: ClusterConfig, name: str, sockets: Sockets) -> None:
         """Load the advertiser's keys. Raises KeysError."""
         self.caller = RpcClient(config, Principal(ADVERTISER, name), sockets)
-        self._writer = MessageSender(self.caller)
-        self.send = self._writer.send
-        self.send_again = self._writer.send_again
+        self._message_sender = MessageSender(self.caller)
+        self.send = self._message_sender.send
+        self.send_again = self._message_sender.send_again
         self.groups = self.caller.groups
 
     async def close(self) -> None:
         """Wait for pending writes and close the connections."""
-        await self._writer.close()
+        await self._message_sender.close()
         await self.caller.close()

@@ -5,17 +5,17 @@ People get theirs from `aulario chat person`.
 
 from __future__ import annotations
 
-from nodes.chat.principals import part
+from nodes.chat.principals import service_principal
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.key_management import LOCAL, nodes_of
+from nodes.keys.key_management import LOCAL, node_principals
 from nodes.keys.principals import Principal
 
 
-def processes_of(config: ClusterConfig) -> tuple[Principal, ...]:
+def process_principals(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the principals of the servers, the witness and the auxiliary services."""
-    return (*nodes_of(config), *(part(service.name) for service in config.parts))
+    return (*node_principals(config), *(service_principal(service.name) for service in config.parts))
 
 
-def principals_of(config: ClusterConfig) -> tuple[Principal, ...]:
+def cluster_principals(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the principals of all processes, plus the local operator and auditor."""
-    return (*processes_of(config), *LOCAL)
+    return (*process_principals(config), *LOCAL)

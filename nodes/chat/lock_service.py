@@ -16,7 +16,7 @@ from prometheus_client.metrics_core import Metric
 from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.chat.lock_table import LockAnswer, LockTable
-from nodes.chat.peer_connections import asked_us
+from nodes.chat.peer_connections import request_sent_us
 from nodes.chat.permissions import LOCKS
 from nodes.chat.principals import BINDER
 from nodes.chat.request_validation import IncomingRequest
@@ -47,14 +47,14 @@ class LockService(ChatService):
     door = LOCKS
 
     def __init__(self, around: ServiceContext) -> None:
-        self._env = around
-        self._answer = around.reception.answer
+        self._service_context = around
+        self._send_reply = around.reception.answer
         self._locks: LockTable[IncomingRequest] = LockTable()
         self._run_id = secrets.token_hex(8)
-        self._next_confirmation_us = self._register_us = 0
+        self._next_confirmation_us = self._next_registration_us = 0
         for server in around.config.servers:
-            around.lines.call(principals.server(server.name), server.requests, self._on_manager)
-        around.lines.call(BINDER, around.config.part("binder").endpoint, self._on_binder)
+            around.lines.connect_to(principals.server(server.name), server.requests, self._on_server_reply)
+        around.lines.connect_to(BINDER, around.config.service_config("binder").endpoint, self._on_name_service_reply)
 
     def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         match asked.request:
@@ -63,9 +63,9 @@ class LockService(ChatService):
                 if answer is not None:
                     self._reply(answer)
             case Hold(group, number):
-                self._answer(asked, self._locks.hold(group, asked.who, number, now.boot_us))
+                self._send_reply(asked, self._locks.renew_lease(group, asked.who, number, now.boot_us))
             case _:
-                self._answer(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
+                self._send_reply(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
 
     def on_turn(self, now: ClockReading) -> None:
         """Answer waiting lock requests, obtain or confirm this service's epoch, and register with the name service."""
@@ -74,17 +74,19 @@ class LockService(ChatService):
         if now.boot_us >= self._next_confirmation_us:
             self._next_confirmation_us = now.boot_us + CONFIRM_US
             request = Confirm() if self._locks.epoch else BeginEpoch(self._run_id)
-            for server in self._env.config.servers:
-                self._env.lines.ask(principals.server(server.name), request, now)
-        if self._locks.epoch and now.boot_us >= self._register_us:
-            self._register_us = now.boot_us + REGISTER_US
-            self._env.lines.ask(BINDER, Register(self._env.own.endpoint, self._locks.epoch), now)
+            for server in self._service_context.config.servers:
+                self._service_context.lines.send_request(principals.server(server.name), request, now)
+        if self._locks.epoch and now.boot_us >= self._next_registration_us:
+            self._next_registration_us = now.boot_us + REGISTER_US
+            self._service_context.lines.send_request(
+                BINDER, Register(self._service_context.own.endpoint, self._locks.epoch), now
+            )
 
     def deadline(self) -> int:
         waiting_us = self._locks.deadline()
         return self._next_confirmation_us if waiting_us is None else min(waiting_us, self._next_confirmation_us)
 
-    def facts(self) -> Mapping[str, int]:
+    def gauge_values(self) -> Mapping[str, int]:
         return {"lock_epoch": self._locks.epoch, "locks_held": len(self._locks.held)}
 
     def metrics(self) -> Iterator[Metric]:
@@ -96,9 +98,9 @@ class LockService(ChatService):
         yield requests
 
     def _reply(self, answer: LockAnswer[IncomingRequest]) -> None:
-        self._answer(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
+        self._send_reply(answer.waiter, answer.code, **({"number": answer.number} if answer.code == OK else {}))
 
-    def _on_manager(self, reply: Mapping[str, Any], now: ClockReading) -> None:
+    def _on_server_reply(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Adopt or confirm the epoch in a chat server's reply.
 
         Raises LockServiceReplaced if a newer lock service exists.
@@ -107,12 +109,12 @@ class LockService(ChatService):
         if reply.get("code") != OK or not isinstance(epoch, int):
             return
         if not self._locks.epoch:
-            self._locks.begin(epoch, now.boot_us)
+            self._locks.begin_epoch(epoch, now.boot_us)
             logger().info("lock service obtained its epoch", epoch=epoch)
         if epoch > self._locks.epoch:
-            raise LockServiceReplaced(f"{self._env.own.name} was replaced by a newer lock service")
-        self._locks.confirm(asked_us(reply))
+            raise LockServiceReplaced(f"{self._service_context.own.name} was replaced by a newer lock service")
+        self._locks.confirm_epoch(request_sent_us(reply))
 
-    def _on_binder(self, reply: Mapping[str, Any], now: ClockReading) -> None:
+    def _on_name_service_reply(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         if reply.get("code") == OVERTAKEN:
-            raise LockServiceReplaced(f"{self._env.own.name} was replaced by a newer lock service")
+            raise LockServiceReplaced(f"{self._service_context.own.name} was replaced by a newer lock service")

@@ -51,7 +51,7 @@ class LockAnswer(NamedTuple, Generic[W]):
 
 
 class LockTable(Generic[W]):
-    """Grant per-group write locks, at most one per person. No locks are granted before `begin` is called."""
+    """Grant per-group write locks, at most one per person. No locks are granted before `begin_epoch` is called."""
 
     def __init__(self) -> None:
         self.epoch = 0
@@ -60,24 +60,24 @@ class LockTable(Generic[W]):
         """Current locks by group."""
 
         self._queued_requests: dict[_LockOwner, _LockRequest[W]] = {}
-        self._opens_us = 0
+        self._grants_from_us = 0
         self._confirmed_us = -CONFIRMED_US
 
-    def begin(self, epoch: int, now_us: int) -> None:
+    def begin_epoch(self, epoch: int, now_us: int) -> None:
         """Set this lock service's epoch (its generation number).
 
         After epoch 1, wait SUCCESSION_US before granting locks, so that those of the previous service have expired.
         """
         self.epoch = epoch
-        self._opens_us = now_us + (SUCCESSION_US if epoch > 1 else 0)
+        self._grants_from_us = now_us + (SUCCESSION_US if epoch > 1 else 0)
 
-    def confirm(self, asked_us: int) -> None:
+    def confirm_epoch(self, asked_us: int) -> None:
         """Record the chat server's confirmation, requested at `asked_us`, that no newer lock service has started."""
         self._confirmed_us = max(self._confirmed_us, asked_us)
 
-    def gives(self, now_us: int) -> bool:
+    def can_grant(self, now_us: int) -> bool:
         """Return whether locks can be granted now."""
-        return self.epoch > 0 and now_us >= self._opens_us and now_us - self._confirmed_us < CONFIRMED_US
+        return self.epoch > 0 and now_us >= self._grants_from_us and now_us - self._confirmed_us < CONFIRMED_US
 
     def lock(self, group: str, who: Principal, transaction_id: str, waiter: W, now_us: int) -> LockAnswer[W] | None:
         """Request a group's lock. Return the reply, or None if the request is queued and `tick` will answer it."""
@@ -93,9 +93,9 @@ class LockTable(Generic[W]):
         )
         return None
 
-    def hold(self, group: str, who: Principal, number: int, now_us: int) -> str:
+    def renew_lease(self, group: str, who: Principal, number: int, now_us: int) -> str:
         """Renew a lock's lease. Return OK, or LOST if the lock has expired or is not held by `who`."""
-        lease = self._held_by(group, who, number)
+        lease = self._find_lease(group, who, number)
         if lease is None or lease.until_us <= now_us:
             return LOST
         self.held[group] = lease._replace(until_us=now_us + LEASE_US)
@@ -103,7 +103,7 @@ class LockTable(Generic[W]):
 
     def unlock(self, group: str, who: Principal, number: int) -> str:
         """Release a lock if `who` holds it. Always return OK."""
-        if self._held_by(group, who, number) is not None:
+        if self._find_lease(group, who, number) is not None:
             del self.held[group]
         return OK
 
@@ -112,7 +112,7 @@ class LockTable(Generic[W]):
         for group in [group for group, lease in self.held.items() if lease.until_us <= now_us]:
             del self.held[group]
         writing = {lease.writer.who for lease in self.held.values()}
-        gives = self.gives(now_us)
+        gives = self.can_grant(now_us)
         for writer, (group, waiter, until_us) in list(self._queued_requests.items()):
             if gives and group not in self.held and writer.who not in writing:
                 self.given += 1
@@ -132,6 +132,6 @@ class LockTable(Generic[W]):
         deadlines = [request.until_us for request in self._queued_requests.values()]
         return min([*deadlines, *(lease.until_us for lease in self.held.values())], default=None) if deadlines else None
 
-    def _held_by(self, group: str, principal: Principal, number: int) -> _Lease | None:
+    def _find_lease(self, group: str, principal: Principal, number: int) -> _Lease | None:
         lease = self.held.get(group)
         return lease if lease is not None and (lease.writer.who, lease.number) == (principal, number) else None

@@ -15,8 +15,8 @@ from es.replication.clock_reading import ClockReading
 from es.replication.effects import FAILED, Refusal, SendAnswers
 from es.replication.primary import PrimaryRole
 from nodes.chat.metrics import SubscriptionMetrics
-from nodes.chat.peer_connections import PeerConnections, forget
-from nodes.chat.principals import BINDER, STORE, part
+from nodes.chat.peer_connections import PeerConnections, ignore_reply
+from nodes.chat.principals import BINDER, STORE, service_principal
 from nodes.chat.request_validation import IncomingRequest, RequestValidator
 from nodes.chat.subscriptions import SubscriptionHub
 from nodes.chat.wire import (
@@ -57,24 +57,32 @@ class ManagerFrontend(ApplicationFrontend):
         self._replica = runtime.replica
         node = runtime.replica.node
         # the snapshot's state; no later events are applied yet
-        self._hub: SubscriptionHub[PeerSession] = SubscriptionHub(node.fold)
+        self._subscription_hub: SubscriptionHub[PeerSession] = SubscriptionHub(node.fold)
         self._validator = RequestValidator(lambda: self.door)
-        self._lines = PeerConnections(config, principals.server(own.name), runtime.loop, runtime.context)
-        self._lines.call(BINDER, config.part("binder").endpoint, forget)
-        self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
-        for store in self._stores:
-            self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._on_recent, store))
+        self._peer_connections = PeerConnections(config, principals.server(own.name), runtime.loop, runtime.context)
+        self._peer_connections.connect_to(BINDER, config.service_config("binder").endpoint, ignore_reply)
+        self._store_principals = [
+            service_principal(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")
+        ]
+        for store in self._store_principals:
+            self._peer_connections.connect_to(
+                store, config.service_config(f"{STORE}-{store.name}").endpoint, partial(self._on_recent_numbers, store)
+            )
         self._primary_role: PrimaryRole | None = None
-        self._register_us = self._load_us = 0
-        self.metrics = (SubscriptionMetrics(self._hub),)
-        self._hub.follow(batch for batch in node.chain.batches_after(node.fold.seq) if batch.last_seq <= node.fed_seq)
+        self._next_registration_us = self._next_load_us = 0
+        self.metrics = (SubscriptionMetrics(self._subscription_hub),)
+        self._subscription_hub.apply_batches(
+            batch for batch in node.chain.batches_after(node.fold.seq) if batch.last_seq <= node.fed_seq
+        )
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
         """Return the HTTP document `/groups`, the list from which moderators and advertisers choose a group."""
-        return {"/groups": self._groups}
+        return {"/groups": self._groups_json}
 
-    def _groups(self) -> bytes:
-        groups = sorted(self._hub.registry.groups)  # runs in the HTTP thread; the copy is atomic under the GIL
+    def _groups_json(self) -> bytes:
+        groups = sorted(
+            self._subscription_hub.registry.groups
+        )  # runs in the HTTP thread; the copy is atomic under the GIL
         return json.dumps({"groups": groups}, ensure_ascii=False).encode()
 
     # -- requests
@@ -85,21 +93,25 @@ class ManagerFrontend(ApplicationFrontend):
                 self._validator.answer(incoming_request, NOT_ACTIVE)
                 continue
             self._check_role(now)
-            self._handle(incoming_request, now)
+            self._handle_request(incoming_request, now)
 
-    def _handle(self, incoming_request: IncomingRequest, now: ClockReading) -> None:
-        hub, answer, (session, principal, _, encoding, request) = self._hub, self._validator.answer, incoming_request
+    def _handle_request(self, incoming_request: IncomingRequest, now: ClockReading) -> None:
+        hub, answer, (session, principal, _, encoding, request) = (
+            self._subscription_hub,
+            self._validator.answer,
+            incoming_request,
+        )
         match request:
             case Login(again, shown, counts):
                 code = hub.login(principal, session, encoding, now.boot_us, again=again, shown=shown, counts=counts)
                 self._reply_subscribed(incoming_request, code)
             case Follow(group, shown):
                 self._reply_subscribed(
-                    incoming_request, hub.track(principal, session, encoding, group, now.boot_us, shown)
+                    incoming_request, hub.subscribe_moderator(principal, session, encoding, group, now.boot_us, shown)
                 )
             case Renew(read):
                 code, sent_count = hub.renew(principal, session, read, now.boot_us)
-                present_users = hub.users_here(session)
+                present_users = hub.online_counts(session)
                 answer(
                     incoming_request,
                     code,
@@ -109,7 +121,7 @@ class ManagerFrontend(ApplicationFrontend):
             case Logout() | Unfollow():
                 hub.logout(principal, session)
                 answer(incoming_request, OK)
-            case Publish() if hub.is_full or hub.holds(request):
+            case Publish() if hub.is_full or hub.should_delay(request):
                 answer(incoming_request, BUSY)
             case Publish():
                 screens = hub.publish(principal, request, now)
@@ -134,16 +146,18 @@ class ManagerFrontend(ApplicationFrontend):
 
     def _reply_subscribed(self, incoming_request: IncomingRequest, code: str) -> None:
         """Reply to a Login or Follow request with the groups that the client is subscribed to."""
-        groups = sorted(self._hub.screens[incoming_request.session].topics) if code == OK else ()
+        groups = sorted(self._subscription_hub.screens[incoming_request.session].topics) if code == OK else ()
         self._validator.answer(incoming_request, code, groups=groups)
 
     def _show_group(self, incoming_request: IncomingRequest, group: str) -> None:
         """Reply with a group's members and online users. Users can only see groups that they belong to."""
-        members = self._hub.registry.groups.get(group)
+        members = self._subscription_hub.registry.groups.get(group)
         if members is None or (incoming_request.who.kind == "user" and incoming_request.who.name not in members):
             self._validator.answer(incoming_request, UNKNOWN_GROUP)
             return
-        present_users = [principal.name for principal in self._hub.topics[group] if principal.kind == "user"]
+        present_users = [
+            principal.name for principal in self._subscription_hub.topics[group] if principal.kind == "user"
+        ]
         self._validator.answer(
             incoming_request,
             OK,
@@ -161,49 +175,51 @@ class ManagerFrontend(ApplicationFrontend):
         self._validator.answer(incoming_request, outcome.code, **reason_field, epoch=outcome.epoch)
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
-        self._hub.follow(batches)
+        self._subscription_hub.apply_batches(batches)
 
     # -- timers
 
     def deadline(self) -> int | None:
-        due_us = self._hub.deadline() if self._replica.active else None
-        return self._lines.deadline() if due_us is None else min(due_us, self._lines.deadline())
+        due_us = self._subscription_hub.deadline() if self._replica.active else None
+        return self._peer_connections.deadline() if due_us is None else min(due_us, self._peer_connections.deadline())
 
     def on_turn(self, now: ClockReading) -> None:
         """Load recent message numbers, expire subscriptions, deliver events and register with the name service."""
-        self._lines.tick(now)
+        self._peer_connections.tick(now)
         self._check_role(now)
         if not self._replica.active:
             return
-        if now.boot_us >= self._load_us:
-            self._load_us = now.boot_us + LOAD_US
-            for store in filter(self._hub.lacks, self._stores):
-                self._lines.ask(store, Recent(), now)
-        self._hub.tick(now.boot_us)
-        for session, payload, number in self._hub.deliveries():
+        if now.boot_us >= self._next_load_us:
+            self._next_load_us = now.boot_us + LOAD_US
+            for store in filter(self._subscription_hub.needs_numbers_from, self._store_principals):
+                self._peer_connections.send_request(store, Recent(), now)
+        self._subscription_hub.tick(now.boot_us)
+        for session, payload, number in self._subscription_hub.deliveries():
             self._validator.send(session, payload, str(number).encode())
-        if now.boot_us >= self._register_us:
-            self._register_us = now.boot_us + REGISTER_US
-            self._lines.ask(BINDER, Register(self._server.requests, self._replica.node.epoch, self._server.http), now)
+        if now.boot_us >= self._next_registration_us:
+            self._next_registration_us = now.boot_us + REGISTER_US
+            self._peer_connections.send_request(
+                BINDER, Register(self._server.requests, self._replica.node.epoch, self._server.http), now
+            )
 
     def _check_role(self, now: ClockReading) -> None:
         """Drop all subscriptions whenever this server becomes or stops being the primary."""
         primary_role = self._replica.leading if self._replica.active else None
         if primary_role is not self._primary_role:
             self._primary_role = primary_role
-            self._hub.begin(now.boot_us)
-            self._register_us = self._load_us = 0
+            self._subscription_hub.start_as_primary(now.boot_us)
+            self._next_registration_us = self._next_load_us = 0
 
-    def _on_recent(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
+    def _on_recent_numbers(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Load a message store's reply, which lists the numbers of each group's most recent messages."""
         if reply.get("code") == OK:
-            self._hub.load(store, reply["numbers"])
+            self._subscription_hub.load(store, reply["numbers"])
 
     def status(self) -> Mapping[str, Any]:
-        return {"screens": len(self._hub.screens), "groups": len(self._hub.topics)}
+        return {"screens": len(self._subscription_hub.screens), "groups": len(self._subscription_hub.topics)}
 
     def ignored(self) -> Mapping[str, int]:
         return self._validator.ignored()
 
     def close(self) -> None:
-        self._lines.close()
+        self._peer_connections.close()

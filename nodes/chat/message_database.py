@@ -83,68 +83,68 @@ class MessageDatabase:
         self._path = directory / FILE
         try:
             with ExitStack() as on_failure:
-                self._sql = sqlite3.connect(self._path, isolation_level=None, check_same_thread=False)
-                on_failure.callback(self._sql.close)
+                self._connection = sqlite3.connect(self._path, isolation_level=None, check_same_thread=False)
+                on_failure.callback(self._connection.close)
                 self._initialize(cluster_id)
-                [(self.file,)] = self._sql.execute("SELECT file FROM own")
-                [(self.messages,)] = self._sql.execute("SELECT count(*) FROM message")
+                [(self.file,)] = self._connection.execute("SELECT file FROM own")
+                [(self.messages,)] = self._connection.execute("SELECT count(*) FROM message")
                 on_failure.pop_all()
         except sqlite3.Error as error:
-            raise self.failure(error) from None
+            raise self.wrap_error(error) from None
 
     def _initialize(self, cluster_id: str) -> None:
         """Create the tables in a new database, or check the format and owner of an existing one."""
-        self._sql.execute("PRAGMA journal_mode = WAL")
-        self._sql.execute("PRAGMA synchronous = FULL")
-        [(version,)] = self._sql.execute("PRAGMA user_version")
+        self._connection.execute("PRAGMA journal_mode = WAL")
+        self._connection.execute("PRAGMA synchronous = FULL")
+        [(version,)] = self._connection.execute("PRAGMA user_version")
         if version == 0:
-            self._sql.executescript(f"BEGIN; {_SCHEMA}")
-            self._sql.execute("INSERT INTO own VALUES (?, ?)", (cluster_id, os.urandom(8).hex()))
-            self._sql.execute("COMMIT")
+            self._connection.executescript(f"BEGIN; {_SCHEMA}")
+            self._connection.execute("INSERT INTO own VALUES (?, ?)", (cluster_id, os.urandom(8).hex()))
+            self._connection.execute("COMMIT")
         if version not in (0, FORMAT):
             raise StoreFailed(f"{self._path} has format {version}, but this version supports only format {FORMAT}")
-        [(owner,)] = self._sql.execute("SELECT cluster_id FROM own")
+        [(owner,)] = self._connection.execute("SELECT cluster_id FROM own")
         if owner != cluster_id:
             raise StoreFailed(f"{self._path} belongs to cluster {owner!r}, not to {cluster_id!r}")
 
-    def failure(self, error: Exception) -> StoreFailed:
+    def wrap_error(self, error: Exception) -> StoreFailed:
         """Wrap a database error in a StoreFailed that explains how to recover."""
         return StoreFailed(
             f"{self._path}: {error}; remove this store's directory and restart it to refill it from the other stores"
         )
 
-    def do(self, jobs: Iterable[Job]) -> list[Any]:
+    def run_jobs(self, jobs: Iterable[Job]) -> list[Any]:
         """Run jobs in one durable transaction and return their results. Raises sqlite3.Error."""
-        self._sql.execute("BEGIN IMMEDIATE")
+        self._connection.execute("BEGIN IMMEDIATE")
         results = [job(self) for job in jobs]
-        self._sql.execute("COMMIT")
+        self._connection.execute("COMMIT")
         return results
 
     def add(self, record: MessageRecord) -> str:
         """Insert a message. Return OK, also for a duplicate, or CONFLICT if a different message has the same key."""
-        added = self._sql.execute('INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) '
+        added = self._connection.execute('INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) '
                                   "VALUES (?, ?, ?, ?, ?)", record)  # fmt: skip
         if added.rowcount:
             self.messages += 1
             return OK
-        [existing_row] = self._sql.execute(
+        [existing_row] = self._connection.execute(
             'SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?', record[:3]
         )
         return OK if existing_row == record[3:] else CONFLICT
 
-    def of_group(self, group: str, after: int) -> MessagePage:
+    def read_group_page(self, group: str, after: int) -> MessagePage:
         """Return a page of a group's messages with numbers greater than `after`."""
-        return self._page("number", '"group" = ? AND number > ?', (group, after))
+        return self._select_page("number", '"group" = ? AND number > ?', (group, after))
 
-    def arrived(self, after: int) -> MessagePage:
+    def read_by_arrival(self, after: int) -> MessagePage:
         """Return a page of messages in order of arrival at this store, starting after the one at position `after`."""
-        return self._page("place", "place > ?", (after,))
+        return self._select_page("place", "place > ?", (after,))
 
     def recent_numbers(self) -> Mapping[str, list[int]]:
         """Return the numbers of the most recent messages by group, as many as fit in one reply."""
         numbers_by_group: dict[str, list[int]] = {}
         names_bytes = 0
-        rows = self._sql.execute(f'SELECT "group", number FROM message ORDER BY place DESC LIMIT {RECENT_MAX}')
+        rows = self._connection.execute(f'SELECT "group", number FROM message ORDER BY place DESC LIMIT {RECENT_MAX}')
         for group, number in rows:
             names_bytes += 0 if group in numbers_by_group else len(group.encode())
             if names_bytes > PAGE_BYTES_MAX:
@@ -152,22 +152,22 @@ class MessageDatabase:
             numbers_by_group.setdefault(group, []).append(number)
         return numbers_by_group
 
-    def copied(self, store: str) -> tuple[str, int]:
+    def copy_progress(self, store: str) -> tuple[str, int]:
         """Return how far another store's messages have been copied: its database id and the last arrival position."""
-        row = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
+        row = self._connection.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
         return row or ("", 0)
 
     def copy(self, store: str, file: str, records: Iterable[MessageRecord], place: int) -> None:
         """Insert messages copied from another store, and save how far its database has been copied (`place`)."""
         for record in records:
             self.add(record)
-        self._sql.execute("INSERT OR REPLACE INTO copied VALUES (?, ?, ?)", (store, file, place))
+        self._connection.execute("INSERT OR REPLACE INTO copied VALUES (?, ?, ?)", (store, file, place))
 
     def close(self) -> None:
-        self._sql.close()
+        self._connection.close()
 
-    def _page(self, order: str, condition: str, values: tuple[Any, ...]) -> MessagePage:
-        rows = self._sql.execute(
+    def _select_page(self, order: str, condition: str, values: tuple[Any, ...]) -> MessagePage:
+        rows = self._connection.execute(
             f'SELECT {order}, "group", number, author, text, sent_us FROM message '
             f"WHERE {condition} ORDER BY {order} LIMIT {PAGE_RECORDS_MAX}",
             values,
@@ -188,7 +188,7 @@ class DatabaseWorker:
     """Run database jobs in a background thread. `ready_fd` becomes readable when `deliver` should be called."""
 
     def __init__(self, file: MessageDatabase) -> None:
-        self._file = file
+        self._database = file
         self._pending_jobs: deque[tuple[Job, Done]] = deque()
         self._finished_jobs: deque[tuple[Done, Any]] = deque()
         self._condition = Condition()
@@ -199,7 +199,7 @@ class DatabaseWorker:
         self._thread.start()
 
     @property
-    def waiting(self) -> int:
+    def queued_count(self) -> int:
         """The number of queued jobs."""
         return len(self._pending_jobs)
 
@@ -225,7 +225,7 @@ class DatabaseWorker:
             self._condition.notify()
         self._thread.join()
         os.close(self.ready_fd)
-        self._file.close()
+        self._database.close()
 
     def _run(self) -> None:
         while self._failure is None:
@@ -235,8 +235,8 @@ class DatabaseWorker:
             if not jobs:
                 return
             try:
-                results = self._file.do(job for job, _ in jobs)
+                results = self._database.run_jobs(job for job, _ in jobs)
                 self._finished_jobs.extend(zip((callback for _, callback in jobs), results, strict=True))
             except sqlite3.Error as error:
-                self._failure = self._file.failure(error)
+                self._failure = self._database.wrap_error(error)
             os.eventfd_write(self.ready_fd, 1)

@@ -18,7 +18,7 @@ class SubscriptionMetrics(Collector):
     """Export the counters of a `SubscriptionHub` at each Prometheus scrape."""
 
     def __init__(self, hub: SubscriptionHub[Any]) -> None:
-        self._hub = hub
+        self._subscription_hub = hub
         self._publish_latency = Histogram(LEG_BOUNDS_US)
         hub.on_sent = self._on_sent
 
@@ -26,7 +26,7 @@ class SubscriptionMetrics(Collector):
         self._publish_latency.observe(read_clock().boot_us - received_us)
 
     def collect(self) -> Iterator[Metric]:
-        hub = self._hub
+        hub = self._subscription_hub
         yield GaugeMetricFamily("chat_groups", "Number of chat groups; each is a topic.", len(hub.topics))
         yield GaugeMetricFamily("chat_screens", "Connected users and censors.", len(hub.screens))
         subscriptions = sum(map(len, list(hub.topics.values())))

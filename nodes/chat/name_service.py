@@ -11,7 +11,7 @@ from typing import ClassVar, Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.chat.permissions import BINDER
-from nodes.chat.principals import LOCKS, service_of
+from nodes.chat.principals import LOCKS, service_name_of
 from nodes.chat.request_validation import IncomingRequest
 from nodes.chat.service_base import ChatService, ServiceContext
 from nodes.chat.wire import OK, OVERTAKEN, Register
@@ -41,7 +41,7 @@ class NameService(ChatService):
     door = BINDER
 
     def __init__(self, around: ServiceContext) -> None:
-        self._answer = around.reception.answer
+        self._send_reply = around.reception.answer
         self.entries: dict[str, ServiceAddress] = {}
 
     def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
@@ -52,18 +52,18 @@ class NameService(ChatService):
         self.entries = {name: entry for name, entry in self.entries.items() if entry.until_us > now.boot_us}
         if not isinstance(asked.request, Register):
             services = {name: [str(entry.who), entry.endpoint, entry.http] for name, entry in self.entries.items()}
-            self._answer(asked, OK, services=services)
+            self._send_reply(asked, OK, services=services)
             return
         endpoint, epoch, http_address = asked.request
-        registered = self.entries.get(service_of(asked.who))
+        registered = self.entries.get(service_name_of(asked.who))
         if registered is not None and registered.epoch > epoch:
-            self._answer(asked, OVERTAKEN)
+            self._send_reply(asked, OVERTAKEN)
             return
-        self.entries[service_of(asked.who)] = ServiceAddress(
+        self.entries[service_name_of(asked.who)] = ServiceAddress(
             asked.who, endpoint, http_address, epoch, now.boot_us + ENTRY_US
         )
-        self._answer(asked, OK)
+        self._send_reply(asked, OK)
 
-    def facts(self) -> Mapping[str, int]:
+    def gauge_values(self) -> Mapping[str, int]:
         entries = self.entries
         return {"registered": len(entries), "lock_services": int(LOCKS in entries)}

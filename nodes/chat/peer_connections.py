@@ -10,7 +10,7 @@ from typing import Any, Final, TypeAlias
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.chat.wire import question, said
+from nodes.chat.wire import decode_reply, encode_request
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
@@ -26,12 +26,12 @@ REFRESH_US: Final = 250_000
 OnAnswer: TypeAlias = Callable[[Mapping[str, Any], ClockReading], None]
 
 
-def asked_us(answer: Mapping[str, Any]) -> int:
+def request_sent_us(answer: Mapping[str, Any]) -> int:
     """Return when the request behind this reply was sent, in µs since boot. Its transaction id holds that time."""
     return int(answer["transaction_id"])
 
 
-def forget(answer: Mapping[str, Any], now: ClockReading) -> None:
+def ignore_reply(answer: Mapping[str, Any], now: ClockReading) -> None:
     """Ignore the name service's reply to a registration; servers and stores re-register periodically anyway."""
 
 
@@ -42,31 +42,31 @@ class PeerConnections:
         """Load the keys of this process, whose identity is `own`. Raises KeysError."""
         self._security = security_of(config, own)
         self._loop, self._context = loop, context
-        self._calls = Reconnector(loop, context)
+        self._reconnector = Reconnector(loop, context)
         self._peers: dict[Principal, tuple[str, OnAnswer]] = {}
         self._sockets: dict[Principal, Socket] = {}
-        self._refresh_us = 0
+        self._next_refresh_us = 0
 
-    def call(self, peer: Principal, endpoint: str, on_answer: OnAnswer) -> None:
+    def connect_to(self, peer: Principal, endpoint: str, on_answer: OnAnswer) -> None:
         """Connect to another process and pass its replies to `on_answer`."""
         self._peers[peer] = endpoint, on_answer
         self._open(peer)
 
-    def ask(self, peer: Principal, request: Any, now: ClockReading) -> None:
+    def send_request(self, peer: Principal, request: Any, now: ClockReading) -> None:
         """Send a request without retrying. It is dropped if the peer is not connected."""
         with suppress(zmq.Again):
-            send_parts(self._sockets[peer], b"", question(request, str(now.boot_us)))
+            send_parts(self._sockets[peer], b"", encode_request(request, str(now.boot_us)))
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `tick` is next due."""
-        return self._refresh_us
+        return self._next_refresh_us
 
     def tick(self, now: ClockReading) -> None:
         """Reconnect lost connections, and reopen all of them if a key has changed."""
-        if now.boot_us < self._refresh_us:
+        if now.boot_us < self._next_refresh_us:
             return
-        self._refresh_us = now.boot_us + REFRESH_US
-        self._calls.tick(now)
+        self._next_refresh_us = now.boot_us + REFRESH_US
+        self._reconnector.tick(now)
         if isinstance(self._security, CurveSecurity) and self._security.refresh().must_reopen:
             for peer in self._peers:
                 self._disconnect(peer)
@@ -81,14 +81,14 @@ class PeerConnections:
         socket = request_dealer(self._context, endpoint, peer, self._security, UNHEARD_MAX)
         self._sockets[peer] = socket
         self._loop.register(socket, partial(self._on_readable, socket, on_answer))
-        self._calls.keep(socket)
+        self._reconnector.watch_socket(socket)
 
     def _disconnect(self, peer: Principal) -> None:
         socket = self._sockets.pop(peer)
-        self._calls.drop(socket)
+        self._reconnector.unwatch_socket(socket)
         self._loop.unregister(socket)
         socket.close()
 
     def _on_readable(self, socket: Socket, on_answer: OnAnswer, now: ClockReading) -> None:
         for frames in drain(socket):
-            on_answer(said(frames[-1]), now)
+            on_answer(decode_reply(frames[-1]), now)

@@ -28,7 +28,7 @@ KINDS: Final[Kinds] = {
 }
 
 
-def part(name: str) -> Principal:
+def service_principal(name: str) -> Principal:
     """Return the principal of a configured service: `store-1` becomes `store:1`."""
     kind, _, instance = name.partition("-")
     return Principal(kind, instance)
@@ -38,7 +38,7 @@ MANAGER: Final = "manager"
 LOCKS: Final = "locks"
 
 
-def service_of(who: Principal) -> str:
+def service_name_of(who: Principal) -> str:
     """Return the name under which a process registers with the name service.
 
     All servers share one name and all lock services another, because only one of each is active at a time.

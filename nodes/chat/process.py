@@ -16,7 +16,7 @@ from nodes.chat.request_validation import RequestValidator
 from nodes.chat.service_base import ChatService, ServiceContext, ServiceRunner
 from nodes.chat.store_service import StoreService
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
-from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, run_process
 from nodes.replication import server
@@ -42,13 +42,13 @@ def application(config: ClusterConfig, own: ServerConfig) -> Application:
     return Application(GroupRegistry(), partial(ManagerFrontend, config, own), ROLES)
 
 
-def run_part(config: ClusterConfig, name: str) -> None:
+def run_service(config: ClusterConfig, name: str) -> None:
     """Run the named name service (binder), lock service or store until SIGTERM or SIGINT.
 
     Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or LockServiceReplaced.
     """
-    part_config = config.part(name)
-    principal = principals.part(name)
+    part_config = config.service_config(name)
+    principal = principals.service_principal(name)
     security = security_of(config, principal)
     loop, context = Loop(), sockets.context()
     reception = RequestValidator(lambda: shell.doors[0])
@@ -60,7 +60,7 @@ def run_part(config: ClusterConfig, name: str) -> None:
     shell = ServiceRunner(service_context, service, context, authenticator)
     loop.stop_on_signals()  # before /status answers, since a stop signal may follow immediately
     host, port = http_address(part_config.http)
-    exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
+    exporter = HttpExporter(host, port, status=shell.status, registry=build_registry(shell, authenticator.refusals))
     logger().info(f"{principal.kind} started", endpoint=part_config.endpoint)
     run_process(
         loop, shell, exporter.close, service.close, shell.close, service_context.lines.close, authenticator.close,

@@ -25,7 +25,7 @@ class QuorumClient:
     """Read and write chat messages on the five stores, waiting for a quorum of two."""
 
     def __init__(self, caller: RpcClient) -> None:
-        self._caller = caller
+        self._rpc_client = caller
         self._in_flight: set[asyncio.Task[Said]] = set()
 
     async def write(self, group: str, number: int, text: str, sent_us: int) -> None:
@@ -52,7 +52,7 @@ class QuorumClient:
 
     async def _ask_quorum(self, request: Any) -> list[Said]:
         """Send a request to all stores and return the first QUORUM successful replies."""
-        requests = [self._start(self._caller.ask(store, request, WITHIN_S)) for store in STORES]
+        requests = [self._start(self._rpc_client.ask(store, request, WITHIN_S)) for store in STORES]
         answers: list[Said] = []
         for reply in asyncio.as_completed(requests):
             try:

@@ -38,7 +38,7 @@ class RecentNumbers:
         """Return the number of the group's latest message, or 0 if there is none."""
         return next(reversed(self._groups.get(group, {})), 0)
 
-    def after(self, group: str, number: int) -> list[int]:
+    def numbers_after(self, group: str, number: int) -> list[int]:
         """Return the numbers of the messages published after message `number`."""
         numbers = list(self._groups.get(group, {}))
         return (

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.chat.permissions import ROLES
-from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, hear, verb_of
+from nodes.chat.wire import BUSY, FORBIDDEN, INVALID, parse_request, wire_name_of
 from nodes.keys.principals import Principal
 from nodes.transport.encoding import Encoding, encode_map
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
@@ -43,19 +43,21 @@ class RequestValidator:
     """
 
     def __init__(self, door_of: Callable[[], Listener]) -> None:
-        self._listener = door_of
+        self._get_listener = door_of
         self.refused: Counter[str] = Counter(dict.fromkeys((INVALID, FORBIDDEN, BUSY, PEER_GONE, PEER_FULL), 0))
-        self._rates: OrderedDict[Principal, TokenBucket] = OrderedDict()
+        self._token_buckets: OrderedDict[Principal, TokenBucket] = OrderedDict()
 
     def requests(self, now: ClockReading) -> Iterator[IncomingRequest]:
         """Yield the valid, authorized requests within the rate limit, and refuse all others."""
-        listener = self._listener()
+        listener = self._get_listener()
         for received_message in listener.messages():
             session = received_message.session
             assert session.peer is not None, "chat connections must be authenticated"
             principal = session.peer.principal
             frames = received_message.frames
-            transaction_id, encoding, request, fault = hear(frames[-1] if len(frames) == 2 and not frames[0] else b"")
+            transaction_id, encoding, request, fault = parse_request(
+                frames[-1] if len(frames) == 2 and not frames[0] else b""
+            )
             if transaction_id is None:
                 self.refused[INVALID] += 1
                 continue
@@ -63,7 +65,7 @@ class RequestValidator:
             if request is None:
                 self.answer(incoming_request, INVALID, reason=fault)
             elif not ROLES.may_ask(listener.name, principal, request):
-                verb = verb_of(type(request))
+                verb = wire_name_of(type(request))
                 listener.refuse(session, IDENTITY, verb)
                 self.answer(
                     incoming_request, FORBIDDEN, reason=f"{principal.kind}s may not send {verb} to this service"
@@ -84,7 +86,7 @@ class RequestValidator:
 
     def send(self, session: PeerSession, payload: bytes, *more: bytes) -> None:
         """Send a payload to a client connection. If it cannot be delivered, count the failure."""
-        failure = self._listener().send(session, b"", payload, *more)
+        failure = self._get_listener().send(session, b"", payload, *more)
         if failure is not None:
             self.refused[failure] += 1
 
@@ -95,13 +97,13 @@ class RequestValidator:
     def _is_rate_limited(self, principal: Principal, now_us: int) -> bool:
         if principal.kind in _TRUSTED:
             return False
-        rate = self._rates.get(principal)
+        rate = self._token_buckets.get(principal)
         if rate is None:
-            rate = self._rates[principal] = TokenBucket(REQUESTS_PER_S, BURST_REQUESTS, now_us)
-            if len(self._rates) > PERSONS_MAX:
-                self._rates.popitem(last=False)
+            rate = self._token_buckets[principal] = TokenBucket(REQUESTS_PER_S, BURST_REQUESTS, now_us)
+            if len(self._token_buckets) > PERSONS_MAX:
+                self._token_buckets.popitem(last=False)
         else:
-            self._rates.move_to_end(principal)
+            self._token_buckets.move_to_end(principal)
         if not rate.available(now_us):
             return True
         rate.take(1)

@@ -58,7 +58,7 @@ class RequestFailed(Exception):
         self.reason = reason
 
     @property
-    def may_pass(self) -> bool:
+    def is_transient(self) -> bool:
         """Whether the failure is transient, so that a retry may succeed."""
         return self.code in (BUSY, NOT_ACTIVE, NO_QUORUM, NOT_KNOWN, UNREACHABLE)
 
@@ -75,7 +75,7 @@ def open_sockets() -> Iterator[Sockets]:
 
 
 @asynccontextmanager
-async def calling(config: ClusterConfig, who: Principal) -> AsyncIterator[RpcClient]:
+async def open_rpc_client(config: ClusterConfig, who: Principal) -> AsyncIterator[RpcClient]:
     """Yield a short-lived RpcClient with its own ZeroMQ context. Raises KeysError."""
     with open_sockets() as sockets:
         caller = RpcClient(config, who, sockets)
@@ -113,14 +113,14 @@ class RpcClient:
         self._security = security_of(config, who, allow_list)
         self._sockets = sockets
         self._on_event = on_event
-        self._addresses = {"binder": _ServiceEndpoint(BINDER, config.part("binder").endpoint)}
+        self._addresses = {"binder": _ServiceEndpoint(BINDER, config.service_config("binder").endpoint)}
         self._connections: dict[str, _Connection] = {}
         self._run_id = secrets.token_hex(6)
-        self._numbers = count(1)
+        self._request_numbers = count(1)
 
     async def ask(self, service: str, request: Any, within_s: float = 2.0) -> Said:
         """Send a request, retrying for up to `within_s`, and return the OK reply. Raises RequestFailed otherwise."""
-        transaction_id = f"{self._run_id}.{next(self._numbers)}"
+        transaction_id = f"{self._run_id}.{next(self._request_numbers)}"
         failure = RequestFailed(
             UNREACHABLE, f"no response from chat service {service!r}; check that the chat is running"
         )
@@ -144,7 +144,7 @@ class RpcClient:
 
     async def groups(self) -> Sequence[str]:
         """Return the names of all groups. Raises RequestFailed."""
-        await self._connected(MANAGER)
+        await self._get_connection(MANAGER)
         for _ in range(2):
             if (endpoint := self._addresses.get(MANAGER)) is not None:
                 with suppress(OSError, HTTPException, ValueError):
@@ -163,15 +163,15 @@ class RpcClient:
 
         Return an empty mapping if no reply comes within AGAIN_S or the service is not registered.
         """
-        connection = await self._connected(service)
+        connection = await self._get_connection(service)
         if connection is None:
             return {}
-        answer = await connection.ask(wire.question(request, transaction_id), transaction_id)
+        answer = await connection.ask(wire.encode_request(request, transaction_id), transaction_id)
         if not answer or answer.get("code") == NOT_ACTIVE:
             await self._look_up(service)
         return answer
 
-    async def _connected(self, service: str) -> _Connection | None:
+    async def _get_connection(self, service: str) -> _Connection | None:
         if service not in self._addresses:
             await self._look_up(service)
         endpoint = self._addresses.get(service)
@@ -188,7 +188,7 @@ class RpcClient:
         """Refresh the service addresses from the name service."""
         if service == "binder":
             return
-        answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._numbers)}")
+        answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._request_numbers)}")
         for name, (owner, *addresses) in answer.get("services", {}).items():
             self._addresses[name] = _ServiceEndpoint(principal(owner, KINDS), *addresses)
 
@@ -260,7 +260,7 @@ class _Connection:
         if self._socket.closed:
             return
         for _, payload, *number in drain(self._socket):
-            message = wire.said(payload)
+            message = wire.decode_reply(payload)
             if "transaction_id" in message:
                 future = self._pending_replies.get(message["transaction_id"])
                 if future is not None and not future.done():

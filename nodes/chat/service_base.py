@@ -22,7 +22,7 @@ from nodes.config.cluster import ClusterConfig, ServiceConfig
 from nodes.keys.principals import Principal
 from nodes.process.loop import Loop
 from nodes.replication.application_failures import FRONTEND, FailureReporter
-from nodes.replication.metrics import ignored_family
+from nodes.replication.metrics import ignored_messages_metric
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.listener import Listener
@@ -41,17 +41,17 @@ class ServiceContext(NamedTuple):
     @property
     def who(self) -> Principal:
         """The principal of this process."""
-        return principals.part(self.own.name)
+        return principals.service_principal(self.own.name)
 
 
 class ChatService:
     """Base class of auxiliary services.
 
-    All methods except `facts` and `metrics` are called in the event loop and must not block.
+    All methods except `gauge_values` and `metrics` are called in the event loop and must not block.
     """
 
     FACT_HELP: ClassVar[Mapping[str, str]] = {}
-    """The HELP text of each gauge that `facts` returns."""
+    """The HELP text of each gauge that `gauge_values` returns."""
 
     door: str
     """Name of the service's listening socket in nodes.chat.permissions."""
@@ -67,7 +67,7 @@ class ChatService:
         """Return the time, in µs since boot, by which `on_turn` must be called, or None if there is no deadline."""
         return None
 
-    def facts(self) -> Mapping[str, int]:
+    def gauge_values(self) -> Mapping[str, int]:
         """Return gauge values for /status and /metrics. Called from another thread, so it must not modify state."""
         return {}
 
@@ -85,22 +85,22 @@ class ServiceRunner(Collector):
     def __init__(
         self, around: ServiceContext, service: ChatService, context: sockets.Context, authenticator: Authenticator
     ) -> None:
-        self._env, self._service = around, service
+        self._service_context, self._service = around, service
         self._context, self._authenticator = context, authenticator
         self.doors: list[Listener] = []
-        self._failures = FailureReporter([FRONTEND])
+        self._failure_reporter = FailureReporter([FRONTEND])
         self._open()
 
     def deadline(self) -> int | None:
         service_us = self._service.deadline()
-        others_us = min(self._env.lines.deadline(), self._authenticator.deadline())
+        others_us = min(self._service_context.lines.deadline(), self._authenticator.deadline())
         return others_us if service_us is None else min(service_us, others_us)
 
     def on_turn(self, now: ClockReading) -> None:
         self._service.on_turn(now)
-        self._env.lines.tick(now)
+        self._service_context.lines.tick(now)
         if self._authenticator.tick(now):
-            reopen(self._env.loop, self.close, self._open)
+            reopen(self._service_context.loop, self.close, self._open)
 
     def close(self) -> None:
         """Close the listening socket."""
@@ -108,31 +108,36 @@ class ServiceRunner(Collector):
             self.doors.pop().close()
 
     def _open(self) -> None:
-        name, endpoint, loop = self._service.door, self._env.own.endpoint, self._env.loop
+        name, endpoint, loop = self._service.door, self._service_context.own.endpoint, self._service_context.loop
         router = sockets.request_router(self._context, endpoint, self._authenticator.security, name)
         self.doors.append(Listener(name, router, self._authenticator, loop, self._context, self._on_ready))
 
     def _on_ready(self, now: ClockReading) -> None:
         try:
-            for incoming_request in self._env.reception.requests(now):
+            for incoming_request in self._service_context.reception.requests(now):
                 self._service.on_request(incoming_request, now)
         except EsError:
             raise  # the service's own reason to stop, such as a failed store
         except Exception as error:  # noqa: BLE001 - clients send a request to every store, so it could stop them all
-            self._failures.contain(error, now)
+            self._failure_reporter.report_or_raise(error, now)
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object served at /status."""
-        part_config, cluster_id = self._env.own, self._env.config.cluster_id
+        part_config, cluster_id = self._service_context.own, self._service_context.config.cluster_id
         identity = {"kind": "part", "name": part_config.name, "cluster_id": cluster_id, "pid": os.getpid()}
-        return {**identity, "key": self._authenticator.key, "endpoint": part_config.endpoint, **self._service.facts()}
+        return {
+            **identity,
+            "key": self._authenticator.key_fingerprint,
+            "endpoint": part_config.endpoint,
+            **self._service.gauge_values(),
+        }
 
     def collect(self) -> Iterator[Metric]:
         """Yield the Prometheus metrics of this process."""
-        for name, value in self._service.facts().items():
+        for name, value in self._service.gauge_values().items():
             gauge = GaugeMetricFamily(f"chat_{name}", self._service.FACT_HELP[name], labels=["node"])
-            gauge.add_metric([self._env.own.name], value)
+            gauge.add_metric([self._service_context.own.name], value)
             yield gauge
         yield from self._service.metrics()
-        yield from self._failures.collect()
-        yield ignored_family(self._env.reception.ignored().items())
+        yield from self._failure_reporter.collect()
+        yield ignored_messages_metric(self._service_context.reception.ignored().items())

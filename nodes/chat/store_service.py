@@ -13,7 +13,7 @@ from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
 from nodes.chat.message_database import DatabaseWorker, Job, MessageDatabase, MessagePage, MessageRecord
-from nodes.chat.peer_connections import forget
+from nodes.chat.peer_connections import ignore_reply
 from nodes.chat.permissions import STORES
 from nodes.chat.principals import BINDER, STORE
 from nodes.chat.request_validation import IncomingRequest
@@ -40,58 +40,60 @@ class StoreService(ChatService):
 
     def __init__(self, around: ServiceContext) -> None:
         """Lock the data directory and open the database. Raises StoreFailed or LogInUse."""
-        self._env = around
-        self._answer = around.reception.answer
+        self._service_context = around
+        self._send_reply = around.reception.answer
         assert around.own.data is not None, "a store must have a data directory"
         around.own.data.mkdir(parents=True, exist_ok=True)
         self._lock = DirectoryLock(around.own.data)
-        self._file = MessageDatabase(around.own.data, around.config.cluster_id)
-        self._worker = DatabaseWorker(self._file)
+        self._database = MessageDatabase(around.own.data, around.config.cluster_id)
+        self._worker = DatabaseWorker(self._database)
         self._write_latency = Histogram(DISK_BOUNDS_US)
         around.loop.register(self._worker.ready_fd, self._on_done)
         self._peers = [
-            principals.part(part.name)
+            principals.service_principal(part.name)
             for part in around.config.parts
             if part.name.startswith(f"{STORE}-") and part != around.own
         ]
         for part in around.config.parts:
-            peer = principals.part(part.name)
+            peer = principals.service_principal(part.name)
             if peer in self._peers:
-                around.lines.call(peer, part.endpoint, partial(self._on_copied, peer))
-        around.lines.call(BINDER, around.config.part("binder").endpoint, forget)
-        self._due_us = 0
+                around.lines.connect_to(peer, part.endpoint, partial(self._on_copied, peer))
+        around.lines.connect_to(BINDER, around.config.service_config("binder").endpoint, ignore_reply)
+        self._next_copy_us = 0
 
     def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
-        if self._worker.waiting >= WAITING_MAX:
-            self._answer(asked, BUSY)
+        if self._worker.queued_count >= WAITING_MAX:
+            self._send_reply(asked, BUSY)
             return
         match asked.request:
             case Store(group, number, text, sent_us):
                 record = MessageRecord(group, number, str(asked.who), text, sent_us)
                 self._worker.submit(lambda file: file.add(record), partial(self._on_stored, asked, now.boot_us))
             case Read(group, after_number):
-                self._worker.submit(lambda file: file.of_group(group, after_number), partial(self._send_page, asked))
+                self._worker.submit(
+                    lambda file: file.read_group_page(group, after_number), partial(self._send_page, asked)
+                )
             case Copy(after_number, store):
-                from_place = after_number if store == self._file.file else 0
-                self._worker.submit(lambda file: file.arrived(from_place), partial(self._send_page, asked))
+                from_place = after_number if store == self._database.file else 0
+                self._worker.submit(lambda file: file.read_by_arrival(from_place), partial(self._send_page, asked))
             case Recent():
-                send_reply = partial(self._answer, asked, OK)
+                send_reply = partial(self._send_reply, asked, OK)
                 self._worker.submit(lambda file: file.recent_numbers(), lambda numbers: send_reply(numbers=numbers))
 
     def on_turn(self, now: ClockReading) -> None:
         """Periodically (COPY_US) register with the name service and poll the other stores for new messages."""
-        if now.boot_us < self._due_us:
+        if now.boot_us < self._next_copy_us:
             return
-        self._due_us = now.boot_us + COPY_US
-        self._env.lines.ask(BINDER, Register(self._env.own.endpoint), now)
+        self._next_copy_us = now.boot_us + COPY_US
+        self._service_context.lines.send_request(BINDER, Register(self._service_context.own.endpoint), now)
         for peer in self._peers:
             self._request_copy(peer, now)
 
     def deadline(self) -> int:
-        return self._due_us
+        return self._next_copy_us
 
-    def facts(self) -> Mapping[str, int]:
-        return {"messages": self._file.messages, "writes_waiting": self._worker.waiting}
+    def gauge_values(self) -> Mapping[str, int]:
+        return {"messages": self._database.messages, "writes_waiting": self._worker.queued_count}
 
     def metrics(self) -> Iterator[Metric]:
         yield HistogramMetricFamily(
@@ -100,7 +102,7 @@ class StoreService(ChatService):
         )  # fmt: skip
 
     def close(self) -> None:
-        self._env.loop.unregister(self._worker.ready_fd)
+        self._service_context.loop.unregister(self._worker.ready_fd)
         self._worker.close()
         self._lock.release()
 
@@ -109,21 +111,23 @@ class StoreService(ChatService):
 
         def ask(progress: tuple[str, int]) -> None:
             file, position = progress
-            self._env.lines.ask(peer, Copy(position, file), now)
+            self._service_context.lines.send_request(peer, Copy(position, file), now)
 
-        if self._worker.waiting < WAITING_MAX:
-            self._worker.submit(lambda file: file.copied(str(peer)), ask)
+        if self._worker.queued_count < WAITING_MAX:
+            self._worker.submit(lambda file: file.copy_progress(str(peer)), ask)
 
     def _on_done(self, now: ClockReading) -> None:
         self._worker.deliver()
 
     def _on_stored(self, incoming_request: IncomingRequest, asked_us: int, code: str) -> None:
-        self._write_latency.observe(self._env.loop.clock().boot_us - asked_us)
-        self._answer(incoming_request, code)
+        self._write_latency.observe(self._service_context.loop.clock().boot_us - asked_us)
+        self._send_reply(incoming_request, code)
 
     def _send_page(self, incoming_request: IncomingRequest, page: MessagePage) -> None:
         records = [list(record) for record in page.records]
-        self._answer(incoming_request, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
+        self._send_reply(
+            incoming_request, OK, store=self._database.file, records=records, last=page.last, is_all=page.is_all
+        )
 
     def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Save a page of messages from another store, and request the next page if there is one."""

@@ -115,21 +115,21 @@ class SubscriptionHub(Generic[S]):
     """
 
     def __init__(self, begin: Fold | None = None) -> None:
-        self._fold = Fold([GroupRegistry()])
+        self._registry_fold = Fold([GroupRegistry()])
         if begin is not None:
-            self._fold.restore(begin.to_plain())
-            self._fold.seq = begin.seq
+            self._registry_fold.restore(begin.to_plain())
+            self._registry_fold.seq = begin.seq
         self.topics: dict[str, dict[Principal, OnlineUser[S]]] = {}
         self.people: dict[Principal, OnlineUser[S]] = {}
         self.screens: OrderedDict[S, Subscriber[S]] = OrderedDict()
         """The subscribed client connections, ordered by last lease renewal, oldest first."""
 
-        self._users_here = Counter[str]()
-        self._settled_us = 0
-        self._held_until_us: int | None = None
-        self._held: set[tuple[str, int]] = set()
-        self._numbers = RecentNumbers()
-        self._stores: set[Hashable] = set()
+        self._online_counts = Counter[str]()
+        self._settling_ends_us = 0
+        self._delay_until_us: int | None = None
+        self._delayed_messages: set[tuple[str, int]] = set()
+        self._recent_numbers = RecentNumbers()
+        self._loaded_stores: set[Hashable] = set()
         self._delivery_queue: deque[tuple[_QueuedEvent, Iterator[Subscriber[S]]]] = deque()
         self.published = self.delivered = self.missed = self.lost = 0
         self.on_sent: Callable[[int], None] = lambda _: None
@@ -138,7 +138,7 @@ class SubscriptionHub(Generic[S]):
     @property
     def registry(self) -> GroupRegistry:
         """The committed groups and users."""
-        machine = self._fold.machines[NAME]
+        machine = self._registry_fold.machines[NAME]
         assert isinstance(machine, GroupRegistry)
         return machine
 
@@ -149,10 +149,10 @@ class SubscriptionHub(Generic[S]):
 
     # -- committed state
 
-    def follow(self, batches: Iterable[Batch]) -> None:
+    def apply_batches(self, batches: Iterable[Batch]) -> None:
         """Apply committed batches and update the topics and subscriptions to match."""
         for batch in batches:
-            self._fold.apply(batch)
+            self._registry_fold.apply(batch)
         groups, users = self.registry.groups, self.registry.users
         for group in groups.keys() - self.topics.keys():
             self.topics[group] = {}
@@ -160,7 +160,7 @@ class SubscriptionHub(Generic[S]):
             wanted_groups = users.get(principal.name) if principal.kind == USER else person.topics & groups.keys()
             if wanted_groups is None:
                 for screen in list(person.screens.values()):
-                    self._remove_screen(screen)
+                    self._remove_client(screen)
             elif wanted_groups != person.topics:
                 self._subscribe(principal, wanted_groups)
                 self._send_groups(person)
@@ -169,7 +169,7 @@ class SubscriptionHub(Generic[S]):
 
     # -- manager failover
 
-    def begin(self, now_us: int) -> None:
+    def start_as_primary(self, now_us: int) -> None:
         """Start as the new primary, with no subscribers.
 
         To let clients reconnect, messages are delayed until HOLD_US has passed and the recent message numbers of two
@@ -177,43 +177,43 @@ class SubscriptionHub(Generic[S]):
         """
         self.screens.clear()
         self.people.clear()
-        self._users_here.clear()
+        self._online_counts.clear()
         self._delivery_queue.clear()
         for topic in self.topics.values():
             topic.clear()
-        self._settled_us = now_us + SETTLING_US
-        self._held_until_us = now_us + HOLD_US
-        self._held.clear()
-        self._numbers = RecentNumbers()
-        self._stores.clear()
+        self._settling_ends_us = now_us + SETTLING_US
+        self._delay_until_us = now_us + HOLD_US
+        self._delayed_messages.clear()
+        self._recent_numbers = RecentNumbers()
+        self._loaded_stores.clear()
 
-    def lacks(self, store: Hashable) -> bool:
+    def needs_numbers_from(self, store: Hashable) -> bool:
         """Return whether the numbers of the recent messages in `store` still have to be loaded after a failover."""
-        return self._held_until_us is not None and store not in self._stores
+        return self._delay_until_us is not None and store not in self._loaded_stores
 
     def load(self, store: Hashable, numbers: Mapping[str, Iterable[int]]) -> None:
         """Record a store's recent message numbers, by group."""
-        if self.lacks(store):
-            self._stores.add(store)
+        if self.needs_numbers_from(store):
+            self._loaded_stores.add(store)
             for group, known_numbers in numbers.items():
-                self._numbers.add_stored(group, known_numbers)
+                self._recent_numbers.add_stored(group, known_numbers)
 
-    def holds(self, message: Publish) -> bool:
+    def should_delay(self, message: Publish) -> bool:
         """Return whether a message must be delayed after a failover, and remember it if so."""
-        if self._held_until_us is None:
+        if self._delay_until_us is None:
             return False
-        self._held.add((message.group, message.number))
+        self._delayed_messages.add((message.group, message.number))
         return True
 
-    def _release(self) -> None:
+    def _end_delay(self) -> None:
         """End the message delay that follows a failover, and tell each client which messages it missed.
 
         Delayed messages do not count as missed.
         """
-        self._held_until_us = None
-        for group, number in self._held:
-            self._numbers.remove(group, number)
-        self._held.clear()
+        self._delay_until_us = None
+        for group, number in self._delayed_messages:
+            self._recent_numbers.remove(group, number)
+        self._delayed_messages.clear()
         for screen in self.screens.values():
             self._send_missed(screen)
 
@@ -231,8 +231,8 @@ class SubscriptionHub(Generic[S]):
         if groups is None:
             return UNKNOWN_USER
         was_here = who in self.people
-        self._add_screen(who, session, encoding, now_us, groups, shown, counts=counts)
-        if not was_here and not (again and now_us < self._settled_us):
+        self._add_client(who, session, encoding, now_us, groups, shown, counts=counts)
+        if not was_here and not (again and now_us < self._settling_ends_us):
             self._notify({"tipo": "HERE", "user": who.name}, groups)
         return OK
 
@@ -243,9 +243,9 @@ class SubscriptionHub(Generic[S]):
         """
         screen = self.screens.get(session)
         if screen is not None:
-            self._remove_screen(screen)
+            self._remove_client(screen)
 
-    def track(
+    def subscribe_moderator(
         self, who: Principal, session: S, encoding: Encoding, group: str, now_us: int,
         shown: Mapping[str, int] | None = None,
     ) -> str:  # fmt: skip
@@ -258,7 +258,7 @@ class SubscriptionHub(Generic[S]):
         screen = self.screens.get(session)
         if screen is not None and screen.topics and group not in screen.topics:
             return FOLLOWING
-        self._add_screen(who, session, encoding, now_us, {group}, shown)
+        self._add_client(who, session, encoding, now_us, {group}, shown)
         return OK
 
     def renew(self, who: Principal, session: S, read: int, now_us: int) -> tuple[str, int]:
@@ -277,36 +277,36 @@ class SubscriptionHub(Generic[S]):
             screen.missed = 0
         return OK, screen.sent
 
-    def users_here(self, session: S) -> Mapping[str, int] | None:
+    def online_counts(self, session: S) -> Mapping[str, int] | None:
         """Return the number of online users in each of a client's large groups, or None if it wants no counts."""
         screen = self.screens.get(session)
         if screen is None or not screen.wants_counts:
             return None
-        return {group: self._users_here[group] for group in screen.topics if self._is_large(group)}
+        return {group: self._online_counts[group] for group in screen.topics if self._is_large(group)}
 
     def tick(self, now_us: int) -> None:
         """Expire leases, and end the post-failover message delay when it is due."""
-        if self._held_until_us is not None:
-            is_loaded = len(self._stores) >= QUORUM or now_us >= self._held_until_us + LOADED_WITHIN_US
-            if is_loaded and now_us >= self._held_until_us:
-                self._release()
+        if self._delay_until_us is not None:
+            is_loaded = len(self._loaded_stores) >= QUORUM or now_us >= self._delay_until_us + LOADED_WITHIN_US
+            if is_loaded and now_us >= self._delay_until_us:
+                self._end_delay()
         while self.screens:
             screen = next(iter(self.screens.values()))
             if screen.until_us > now_us:
                 return
             self.lost += 1
-            self._remove_screen(screen, lost=True)
+            self._remove_client(screen, lost=True)
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` or `deliveries` next has work to do, or None."""
         if self._delivery_queue:
             return 0
         expiry_us = next((screen.until_us for screen in self.screens.values()), None)
-        if self._held_until_us is None or len(self._stores) < QUORUM:
+        if self._delay_until_us is None or len(self._loaded_stores) < QUORUM:
             return expiry_us
-        return self._held_until_us if expiry_us is None else min(expiry_us, self._held_until_us)
+        return self._delay_until_us if expiry_us is None else min(expiry_us, self._delay_until_us)
 
-    def _add_screen(
+    def _add_client(
         self, principal: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
         shown: Mapping[str, int] | None, *, counts: bool = False,
     ) -> None:  # fmt: skip
@@ -329,7 +329,7 @@ class SubscriptionHub(Generic[S]):
             return
         screen.sent = screen.read = 0
         screen.shown, screen.is_told, screen.wants_counts = shown, shown is not None, counts
-        if self._held_until_us is None:
+        if self._delay_until_us is None:
             self._send_missed(screen)
 
     def _subscribe(self, principal: Principal, groups: Iterable[str]) -> None:
@@ -337,14 +337,14 @@ class SubscriptionHub(Generic[S]):
         person, wanted_groups = self.people[principal], set(groups)
         for group in person.topics - wanted_groups:
             del self.topics[group][principal]
-            self._users_here[group] -= principal.kind == USER
+            self._online_counts[group] -= principal.kind == USER
         for group in wanted_groups - person.topics:
             self.topics[group][principal] = person
-            self._users_here[group] += principal.kind == USER
+            self._online_counts[group] += principal.kind == USER
         person.topics.clear()
         person.topics.update(wanted_groups)
 
-    def _remove_screen(self, screen: Subscriber[S], *, lost: bool = False) -> None:
+    def _remove_client(self, screen: Subscriber[S], *, lost: bool = False) -> None:
         """Remove a client connection. If it was the person's last one, mark the person as offline."""
         principal, person = screen.who, self.people[screen.who]
         del self.screens[screen.session], person.screens[screen.session]
@@ -366,7 +366,7 @@ class SubscriptionHub(Generic[S]):
         topic = self.topics.get(message.group)
         if topic is None:
             return None
-        self._numbers.add(message.group, message.number)
+        self._recent_numbers.add(message.group, message.number)
         body = {"group": message.group, "number": message.number, "author": who.name, "text": message.text}
         kind = "ADVERT" if who.kind == ADVERTISER else "MESSAGE"
         screens = [screen for person in topic.values() for screen in person.screens.values()]
@@ -390,7 +390,7 @@ class SubscriptionHub(Generic[S]):
         if shown_numbers is None:
             return
         missed_numbers = {
-            group: self._numbers.after(group, shown_numbers[group])
+            group: self._recent_numbers.numbers_after(group, shown_numbers[group])
             for group in sorted(screen.topics & shown_numbers.keys())
         }
         numbers = {group: missed for group, missed in missed_numbers.items() if missed}
@@ -403,7 +403,7 @@ class SubscriptionHub(Generic[S]):
         self._send(self._groups_event(person.topics), screens)
 
     def _groups_event(self, topics: Iterable[str]) -> Mapping[str, Any]:
-        return {"tipo": "GROUPS", "newest": {group: self._numbers.newest(group) for group in sorted(topics)}}
+        return {"tipo": "GROUPS", "newest": {group: self._recent_numbers.newest(group) for group in sorted(topics)}}
 
     def _is_large(self, group: str) -> bool:
         return len(self.registry.groups.get(group, ())) > NAMED_MAX

@@ -174,7 +174,7 @@ class Recent(NamedTuple):
 class Register(NamedTuple):
     """Register the sender's request endpoint with the name service.
 
-    If two processes share a service name (nodes.chat.principals.service_of), the later epoch wins.
+    If two processes share a service name (nodes.chat.principals.service_name_of), the later epoch wins.
     """
 
     endpoint: str
@@ -193,12 +193,12 @@ _TYPES: Final = (
 )  # fmt: skip
 
 
-def verb_of(kind: type) -> str:
+def wire_name_of(kind: type) -> str:
     """Return the wire name (field `tipo`) of a request class: CreateGroup becomes CREATE_GROUP."""
     return re.sub("(?<=[a-z])(?=[A-Z])", "_", kind.__name__).upper()
 
 
-VERBS: Final[Mapping[str, type[Any]]] = {verb_of(kind): kind for kind in _TYPES}
+VERBS: Final[Mapping[str, type[Any]]] = {wire_name_of(kind): kind for kind in _TYPES}
 
 _FORBIDDEN_CHARS: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 """Characters that are not allowed in a message.
@@ -208,7 +208,7 @@ surrogates. The zero-width joiner is allowed, because emoji use it.
 """
 
 
-def text_fault(text: str) -> str | None:
+def text_error(text: str) -> str | None:
     """Return the reason why a message text is invalid, or None if it is valid."""
     if not text.strip():
         return "the message is empty"
@@ -225,12 +225,12 @@ def _is_flag(value: object) -> bool:
     return type(value) is bool
 
 
-def _text_that(predicate: Callable[[str], bool]) -> Callable[[object], bool]:
+def _text_validator(predicate: Callable[[str], bool]) -> Callable[[object], bool]:
     return lambda value: type(value) is str and predicate(value)
 
 
 def _are_groups(value: object) -> bool:
-    return type(value) is list and len(value) <= GROUPS_OF_USER_MAX and all(map(_text_that(is_name), value))
+    return type(value) is list and len(value) <= GROUPS_OF_USER_MAX and all(map(_text_validator(is_name), value))
 
 
 def _are_last_numbers(value: object) -> bool:
@@ -240,15 +240,15 @@ def _are_last_numbers(value: object) -> bool:
 
 
 _NUMBER: Final = (_is_number, "must be a whole number")
-_PLAIN: Final = (_text_that(is_filename_safe), "must be made of letters, digits, '-', '_' and '.'")
-_NAME: Final = (_text_that(is_name), f"must be 1 to {TEXT_CHARS_MAX} printable characters")
+_PLAIN: Final = (_text_validator(is_filename_safe), "must be made of letters, digits, '-', '_' and '.'")
+_NAME: Final = (_text_validator(is_name), f"must be 1 to {TEXT_CHARS_MAX} printable characters")
 _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "group": _NAME,
     "groups": (_are_groups, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
-    "user": (_text_that(is_person_name), "must be a person's name"), "life": _PLAIN,
-    "endpoint": _NAME, "http": (_text_that(str.isprintable), "must be an address"),
-    "store": (_text_that(lambda value: value == "" or is_filename_safe(value)), "must be a store's database id"),
-    "text": (_text_that(lambda value: text_fault(value) is None), f"must be 1 to {MESSAGE_CHARS_MAX} characters"),
+    "user": (_text_validator(is_person_name), "must be a person's name"), "life": _PLAIN,
+    "endpoint": _NAME, "http": (_text_validator(str.isprintable), "must be an address"),
+    "store": (_text_validator(lambda value: value == "" or is_filename_safe(value)), "must be a store's database id"),
+    "text": (_text_validator(lambda value: text_error(value) is None), f"must be 1 to {MESSAGE_CHARS_MAX} characters"),
     "number": _NUMBER, "sent_us": _NUMBER, "after": _NUMBER, "read": _NUMBER, "epoch": _NUMBER,
     "again": (_is_flag, "must be true or false"), "counts": (_is_flag, "must be true or false"),
     "shown": (_are_last_numbers, f"must be a map from at most {GROUPS_OF_USER_MAX} groups to numbers"),
@@ -265,7 +265,7 @@ class DecodedRequest(NamedTuple):
     fault: str = ""
 
 
-def hear(payload: bytes) -> DecodedRequest:
+def parse_request(payload: bytes) -> DecodedRequest:
     """Parse and validate a request payload."""
     try:
         items, encoding, is_array = parse(payload)
@@ -283,10 +283,10 @@ def hear(payload: bytes) -> DecodedRequest:
     kind = VERBS.get(verb) if type(verb) is str else None
     if kind is None:
         return DecodedRequest(transaction_id, encoding, None, "tipo must be a chat request type")
-    return DecodedRequest(transaction_id, encoding, *_request_of(kind, message))
+    return DecodedRequest(transaction_id, encoding, *_build_request(kind, message))
 
 
-def _request_of(kind: type[Any], message: Mapping[str, Any]) -> tuple[Any, str]:
+def _build_request(kind: type[Any], message: Mapping[str, Any]) -> tuple[Any, str]:
     values = {}
     for name in kind._fields:
         if name not in message:
@@ -301,13 +301,15 @@ def _request_of(kind: type[Any], message: Mapping[str, Any]) -> tuple[Any, str]:
     return kind(**values), ""
 
 
-def question(request: Any, transaction_id: str) -> bytes:
+def encode_request(request: Any, transaction_id: str) -> bytes:
     """Encode a request as msgpack."""
     fields = {name: value for name, value in request._asdict().items() if value is not None}
-    return encode_map({"tipo": verb_of(type(request)), "transaction_id": transaction_id, **fields}, Encoding.MSGPACK)
+    return encode_map(
+        {"tipo": wire_name_of(type(request)), "transaction_id": transaction_id, **fields}, Encoding.MSGPACK
+    )
 
 
-def said(payload: bytes) -> Mapping[str, Any]:
+def decode_reply(payload: bytes) -> Mapping[str, Any]:
     """Decode a reply or event. Return an empty mapping if the payload is malformed."""
     try:
         [message] = parse(payload).items

@@ -20,7 +20,7 @@ def process_digests(config: ClusterConfig) -> dict[str, str]:
         server.name: (server.requests, server.heartbeats, server.batches, server.beacons, server.repair)
         for server in config.servers
     }
-    return _digests(
+    return _hash_settings(
         {
             "security": config.security,
             "timing": asdict(config.timing),
@@ -32,7 +32,7 @@ def process_digests(config: ClusterConfig) -> dict[str, str]:
 
 def server_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digests of the settings on which a primary's answers depend."""
-    return process_digests(config) | _digests(
+    return process_digests(config) | _hash_settings(
         {
             "preferred": config.preferred,
             "term": config.term,
@@ -49,10 +49,12 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
 def web_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digest of the settings that decide who may use a web interface."""
     web = config.web
-    return process_digests(config) | _digests({"web": (sorted(web.hosts), dict(web.people), web.public_timetable)})
+    return process_digests(config) | _hash_settings(
+        {"web": (sorted(web.hosts), dict(web.people), web.public_timetable)}
+    )
 
 
-def _digests(settings: Mapping[str, object]) -> dict[str, str]:
+def _hash_settings(settings: Mapping[str, object]) -> dict[str, str]:
     digests = {}
     for key, value in settings.items():
         text = json.dumps(value, sort_keys=True, default=str)

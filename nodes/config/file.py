@@ -34,7 +34,7 @@ from nodes.config.cluster import (
     default_faculty,
     default_server,
     default_witness,
-    one_host,
+    single_host_config,
 )
 from nodes.config.jetstream import JetStreamConfig
 from nodes.config.schema import (
@@ -52,11 +52,11 @@ from nodes.config.schema import (
     WHOLE_NUMBERS,
     WITNESS,
     checked_table,
-    nearest,
     refuse_unknown_keys,
+    spelling_hint,
 )
 from nodes.config.term_dates import TermDatesConfig
-from nodes.config.text_encoding import decoded, line_of
+from nodes.config.text_encoding import decode_text, error_line_number
 from nodes.config.web_proxy import WebConfig
 
 FILE_BYTES_MAX = 1 << 20
@@ -99,19 +99,19 @@ def load(
     try:
         refuse_unknown_keys(tree, "", TOP)
         for layer in layers[1:]:
-            source.origins.update(dict.fromkeys(_leaves(layer.tree), layer.origin or ""))
+            source.origins.update(dict.fromkeys(_leaf_keys(layer.tree), layer.origin or ""))
         base = root or (path.parent if path is not None else Path())
-        return _cluster(layers, base.absolute(), names or {})
+        return _build_cluster_config(layers, base.absolute(), names or {})
     except ConfigError as error:
-        raise ConfigError("", source.locate(error)) from None
+        raise ConfigError("", source.message_with_source(error)) from None
 
 
-def sets_nothing(path: Path) -> bool:
+def has_no_settings(path: Path) -> bool:
     """Return whether a file already validated by `load` has no settings. Raises ConfigError if unreadable."""
     return not tomllib.loads(_read(path))
 
 
-def profile_note(path: Path, environ: Mapping[str, str]) -> str | None:
+def unused_profile_warning(path: Path, environ: Mapping[str, str]) -> str | None:
     """Return a warning if the timing profile of a file already validated by `load` has no effect."""
     text = _read(path)
     tree = tomllib.loads(text)
@@ -127,7 +127,9 @@ def profile_note(path: Path, environ: Mapping[str, str]) -> str | None:
         reason = f"the file also sets {', '.join(_PROFILE_KEYS)}; remove these lines to use the profile"
     else:
         return None
-    return _ConfigSource(path, text).locate(ConfigError("timing.profile", f'"{name}" has no effect, because {reason}'))
+    return _ConfigSource(path, text).message_with_source(
+        ConfigError("timing.profile", f'"{name}" has no effect, because {reason}')
+    )
 
 
 _PROFILE_KEYS = tuple(
@@ -144,13 +146,13 @@ _UNKNOWN_TO_OLDER_RELEASES = (
 """Defaults that are not written, because older releases refuse keys that they do not know."""
 
 
-def render(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> str:
+def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> str:
     """Serialize a configuration as TOML with every value explicit. `load` with the same `root` restores it.
 
     Paths under `root` are written as relative paths, so that the whole directory can be moved. With
     `for_editing`, the timings of a profile are only comments, because explicit values would override a later profile.
     """
-    pairs = partial(_pairs, root=root)
+    pairs = partial(_toml_assignments, root=root)
     entries = [pair for pair in pairs(config) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
     terms = [] if config.terms is None else [f"terms = {_toml_list(config.terms, root)}"]
     timing = _editable_timing(config.timing) if for_editing else pairs(config.timing)
@@ -163,12 +165,20 @@ def render(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> s
     if (engine := config.engine) is not None:
         lines += ["", "[engine]", f"urls = {_toml_list(engine.urls, root)}", *pairs(engine)]
     for term, (first, last, pauses) in config.dates.items():
-        breaks = ", ".join(f"[{start}, {end}, {_toml(name, root)}]" for start, end, name in pauses)
-        lines += ["", f"[dates.{_toml(term, root)}]", f"first = {first}", f"last = {last}", f"pauses = [{breaks}]"]
+        breaks = ", ".join(f"[{start}, {end}, {_toml_value(name, root)}]" for start, end, name in pauses)
+        lines += [
+            "",
+            f"[dates.{_toml_value(term, root)}]",
+            f"first = {first}",
+            f"last = {last}",
+            f"pauses = [{breaks}]",
+        ]
     if config.web != WebConfig():
         web_entries = [pair for pair in pairs(config.web) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
         lines += ["", "[web]", *web_entries, f"hosts = {_toml_list(config.web.hosts, root)}", "", "[web.people]"]
-        lines += [f"{_toml(name, root)} = {_toml_list(entries, root)}" for name, entries in config.web.people.items()]
+        lines += [
+            f"{_toml_value(name, root)} = {_toml_list(entries, root)}" for name, entries in config.web.people.items()
+        ]
     if not config.faculties:
         lines.insert(0, "faculties = []")
     return "\n".join(lines) + "\n" + render_faculties(config.faculties, root)
@@ -193,18 +203,18 @@ def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:
     """Serialize faculties as `[[faculties]]` tables, each preceded by an empty line."""
     lines = []
     for faculty in faculties:
-        pairs = [pair for pair in _pairs(faculty, root) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
+        pairs = [pair for pair in _toml_assignments(faculty, root) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
         lines += ["", "[[faculties]]", *pairs, "", "[faculties.programs]"]
-        lines += [f"{_toml(key, root)} = {_toml(name, root)}" for key, name in faculty.programs.items()]
+        lines += [f"{_toml_value(key, root)} = {_toml_value(name, root)}" for key, name in faculty.programs.items()]
     return "".join(f"{line}\n" for line in lines)
 
 
-def _pairs(section: Any, root: Path) -> list[str]:
+def _toml_assignments(section: Any, root: Path) -> list[str]:
     values = ((item.name, getattr(section, item.name)) for item in fields(section))
-    return [f"{key} = {_toml(value, root)}" for key, value in values if isinstance(value, str | int | Path)]
+    return [f"{key} = {_toml_value(value, root)}" for key, value in values if isinstance(value, str | int | Path)]
 
 
-def _toml(value: str | int | Path, root: Path) -> str:
+def _toml_value(value: str | int | Path, root: Path) -> str:
     if isinstance(value, int):
         return str(value).lower()
     if isinstance(value, Path) and value.is_relative_to(root):
@@ -213,7 +223,7 @@ def _toml(value: str | int | Path, root: Path) -> str:
 
 
 def _toml_list(values: Iterable[str], root: Path) -> str:
-    return f"[{', '.join(_toml(value, root) for value in values)}]"
+    return f"[{', '.join(_toml_value(value, root) for value in values)}]"
 
 
 # --- the source of a value -----------------------------------------------------------------------
@@ -238,7 +248,7 @@ class _ConfigSource:
         self._lines = text.splitlines()
         self.origins: dict[str, str] = {}
 
-    def locate(self, error: ConfigError) -> str:
+    def message_with_source(self, error: ConfigError) -> str:
         """Return the error message prefixed with its source. For a conflict, use a key that was set explicitly."""
         keys = (error.key, *error.against)
         origin = next((self.origins[key] for key in keys if key in self.origins), None)
@@ -260,14 +270,14 @@ class _ConfigSource:
         tomllib reports no line numbers, so this bisects for the shortest prefix of the file that contains the key.
         """
         counts = range(1, len(self._lines) + 1)
-        index = bisect_left(counts, True, key=lambda count: self._sets_by(count, steps))
+        index = bisect_left(counts, True, key=lambda count: self._is_set_within(count, steps))
         return counts[index] if index < len(counts) else None
 
-    def _sets_by(self, count: int, steps: list[str]) -> bool:
+    def _is_set_within(self, count: int, steps: list[str]) -> bool:
         """Return whether the file's first `count` lines set a key. If they end mid-statement, read on to its end."""
         for end in range(count, len(self._lines) + 1):
             try:
-                return _has(tomllib.loads("\n".join(self._lines[:end])), steps)
+                return _has_key_path(tomllib.loads("\n".join(self._lines[:end])), steps)
             except tomllib.TOMLDecodeError:
                 continue
         return False
@@ -277,7 +287,7 @@ def _key_path(key: str) -> list[str]:
     return key.replace("[", ".").replace("]", "").split(".")
 
 
-def _has(tree: Any, steps: Iterable[str]) -> bool:
+def _has_key_path(tree: Any, steps: Iterable[str]) -> bool:
     for step in steps:
         if isinstance(tree, list) and step.isdigit() and int(step) < len(tree):
             tree = tree[int(step)]
@@ -288,10 +298,10 @@ def _has(tree: Any, steps: Iterable[str]) -> bool:
     return True
 
 
-def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterable[str]:
+def _leaf_keys(tree: Mapping[str, Any], prefix: str = "") -> Iterable[str]:
     for key, value in tree.items():
         if isinstance(value, dict):
-            yield from _leaves(value, f"{prefix}{key}.")
+            yield from _leaf_keys(value, f"{prefix}{key}.")
         else:
             yield f"{prefix}{key}"
 
@@ -302,11 +312,13 @@ def _read(path: Path) -> str:
             raise ConfigError("", f"{path}: not a regular file")  # reading a pipe or a device could block forever
         with path.open("rb") as file:
             data = file.read(FILE_BYTES_MAX + 1)
-        text = decoded(data)
+        text = decode_text(data)
     except OSError as error:
         raise ConfigError("", f"{path}: {error.strerror or error}") from None
     except UnicodeDecodeError as error:
-        raise ConfigError("", f"{path}:{line_of(error)}: invalid text encoding; save the file as UTF-8") from None
+        raise ConfigError(
+            "", f"{path}:{error_line_number(error)}: invalid text encoding; save the file as UTF-8"
+        ) from None
     if len(data) > FILE_BYTES_MAX:
         raise ConfigError("", f"{path}: the file exceeds the limit of {FILE_BYTES_MAX} bytes")
     return text
@@ -319,18 +331,18 @@ def _environment_layers(environ: Mapping[str, str]) -> Iterable[_ConfigLayer]:
         if not variable.startswith(ENVIRONMENT_PREFIX) or variable in ENVIRONMENT_OPTIONS:
             continue
         if variable not in keys_by_variable:
-            suggestion = nearest(variable, (*keys_by_variable, *ENVIRONMENT_OPTIONS))
+            suggestion = spelling_hint(variable, (*keys_by_variable, *ENVIRONMENT_OPTIONS))
             raise ConfigError("", f"environment variable {variable}: unknown setting{suggestion}")
-        yield _layer(keys_by_variable[variable], environ[variable], f"environment variable {variable}")
+        yield _single_key_layer(keys_by_variable[variable], environ[variable], f"environment variable {variable}")
 
 
 def _override_layers(overrides: Mapping[str, object]) -> Iterable[_ConfigLayer]:
     for key, value in overrides.items():
         assert key in SCALARS, f"{key} is not a configuration key"
-        yield _layer(key, value, "command line")
+        yield _single_key_layer(key, value, "command line")
 
 
-def _layer(key: str, value: object, origin: str) -> _ConfigLayer:
+def _single_key_layer(key: str, value: object, origin: str) -> _ConfigLayer:
     if isinstance(value, str) and key in WHOLE_NUMBERS and _WHOLE_NUMBER.fullmatch(value):
         value = int(value)
     table, _, name = key.rpartition(".")
@@ -340,17 +352,19 @@ def _layer(key: str, value: object, origin: str) -> _ConfigLayer:
 # --- from layers to a configuration ---------------------------------------------------------------
 
 
-def _cluster(layers: list[_ConfigLayer], root: Path, names: Mapping[int, FacultyName]) -> ClusterConfig:
+def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping[int, FacultyName]) -> ClusterConfig:
     file = layers[0].tree
     scalars: dict[str, Any] = {}
     for layer in layers:
         present = {key: value for key, value in layer.tree.items() if key in TOP_SCALARS}
         scalars |= checked_table(present, "", TOP_SCALARS)
-    timing = _timing(layers)
+    timing = _merge_timing(layers)
     base_port = scalars.get("base_port")
-    default = one_host(root, cluster_id="aulario", base_port=base_port, names=names)
-    servers = _servers(file["servers"], root, base_port) if "servers" in file else default.servers
-    faculties = _faculties(file["faculties"], root, base_port, names) if "faculties" in file else default.faculties
+    default = single_host_config(root, cluster_id="aulario", base_port=base_port, names=names)
+    servers = _parse_servers(file["servers"], root, base_port) if "servers" in file else default.servers
+    faculties = (
+        _parse_faculties(file["faculties"], root, base_port, names) if "faculties" in file else default.faculties
+    )
     catalog = scalars.get("catalog")
     return ClusterConfig(
         cluster_id=scalars.get("cluster_id", "aulario"),
@@ -360,25 +374,25 @@ def _cluster(layers: list[_ConfigLayer], root: Path, names: Mapping[int, Faculty
         preferred=scalars.get("preferred", servers[0].name if servers else ""),
         timing=timing,
         servers=servers,
-        witness=_witness(file.get("witness", {}), root, base_port),
+        witness=_parse_witness(file.get("witness", {}), root, base_port),
         faculties=faculties,
         workers=scalars.get("workers", 2),
         workers_for=scalars.get("workers_for", "lbb"),
         catalog=None if catalog is None else root / catalog,
         catalog_reserves_rooms=scalars.get("catalog_reserves_rooms", True),
         base_port=base_port,
-        limits=_limits(layers),
+        limits=_merge_limits(layers),
         terms=scalars.get("terms"),
-        web=_web(file.get("web", {}), root),
+        web=_parse_web(file.get("web", {}), root),
         application=scalars.get("application", ROOMS),
-        parts=_parts(file.get("parts", []), root),
+        parts=_parse_services(file.get("parts", []), root),
         time_zone=scalars.get("time_zone"),
-        engine=_engine(file["engine"], root, scalars.get("cluster_id", "aulario")) if "engine" in file else None,
-        dates=_dates(file.get("dates", {})),
+        engine=_parse_engine(file["engine"], root, scalars.get("cluster_id", "aulario")) if "engine" in file else None,
+        dates=_parse_term_dates(file.get("dates", {})),
     )
 
 
-def _engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
+def _parse_engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
     values = checked_table(value, "engine.", ENGINE)
     if "urls" not in values:
         raise ConfigError("engine.urls", "is missing")
@@ -386,7 +400,7 @@ def _engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
     return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | values | files)
 
 
-def _dates(value: object) -> dict[str, TermDatesConfig]:
+def _parse_term_dates(value: object) -> dict[str, TermDatesConfig]:
     if not isinstance(value, dict):
         raise ConfigError("dates", 'must hold one table for each term, such as [dates."2026-2"]')
     dates_by_term = {}
@@ -399,12 +413,12 @@ def _dates(value: object) -> dict[str, TermDatesConfig]:
     return dates_by_term
 
 
-def _web(value: object, root: Path) -> WebConfig:
+def _parse_web(value: object, root: Path) -> WebConfig:
     values = checked_table(value, "web.", WEB)
     return WebConfig(**values | ({"socket": root / values["socket"]} if "socket" in values else {}))
 
 
-def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
+def _merge_timing(layers: list[_ConfigLayer]) -> TimingConfig:
     """Merge the timing settings from the file, the environment and the command line, in that order.
 
     A `profile` in one of these sources resets all values; the same source's individual settings then override it.
@@ -418,22 +432,22 @@ def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
     return TimingConfig(**values)
 
 
-def _limits(layers: list[_ConfigLayer]) -> RateLimits:
+def _merge_limits(layers: list[_ConfigLayer]) -> RateLimits:
     values: dict[str, Any] = {}
     for layer in layers:
         values |= checked_table(layer.tree.get("limits", {}), "limits.", LIMITS)
     return RateLimits(**values)
 
 
-def _tables(value: object, key: str) -> list[Any]:
+def _require_table_list(value: object, key: str) -> list[Any]:
     if not isinstance(value, list):
         raise ConfigError(key, f"must be a list of tables: [[{key}]]")
     return value
 
 
-def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerConfig, ...]:
+def _parse_servers(value: object, root: Path, base_port: int | None) -> tuple[ServerConfig, ...]:
     servers = []
-    for i, table in enumerate(_tables(value, "servers")):
+    for i, table in enumerate(_require_table_list(value, "servers")):
         values = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
         if "name" not in values:
             raise ConfigError(f"servers[{i}].name", "is missing")
@@ -443,16 +457,16 @@ def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerCo
     return tuple(servers)
 
 
-def _witness(value: object, root: Path, base_port: int | None) -> WitnessConfig:
+def _parse_witness(value: object, root: Path, base_port: int | None) -> WitnessConfig:
     values = _resolve_data_path(checked_table(value, "witness.", WITNESS), root)
     return replace(default_witness(root, base_port), **values)
 
 
-def _faculties(
+def _parse_faculties(
     value: object, root: Path, base_port: int | None, names: Mapping[int, FacultyName]
 ) -> tuple[FacultyConfig, ...]:
     faculties = []
-    for i, table in enumerate(_tables(value, "faculties")):
+    for i, table in enumerate(_require_table_list(value, "faculties")):
         values = _resolve_data_path(checked_table(table, f"faculties[{i}].", FACULTY), root)
         faculty_id = values.get("id")
         if faculty_id is None or not 1 <= faculty_id <= FACULTY_ID_MAX:
@@ -470,9 +484,9 @@ def _faculties(
     return tuple(faculties)
 
 
-def _parts(value: object, root: Path) -> tuple[ServiceConfig, ...]:
+def _parse_services(value: object, root: Path) -> tuple[ServiceConfig, ...]:
     parts = []
-    for i, table in enumerate(_tables(value, "parts")):
+    for i, table in enumerate(_require_table_list(value, "parts")):
         values = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
         for key in ("name", "endpoint", "http"):
             if key not in values:

@@ -46,7 +46,7 @@ class ConfigKey(NamedTuple):
     means: str
 
 
-def _string(value: object) -> str:
+def _check_string(value: object) -> str:
     """Validate a name and normalize its Unicode, so that hand-typed names with accents compare equal."""
     if not isinstance(value, str):
         raise ValueError(f"must be a string of 1 to {TEXT_CHARS_MAX} printable characters")
@@ -56,38 +56,38 @@ def _string(value: object) -> str:
     return text
 
 
-def _name(value: object) -> str:
-    text = _string(value)
+def _check_name(value: object) -> str:
+    text = _check_string(value)
     if not is_filename_safe(text):
         raise ValueError(f"must be made of at most {NAME_CHARS_MAX} letters, digits, '-', '_' and '.'")
     return text
 
 
-def _integer(value: object) -> int:
+def _check_integer(value: object) -> int:
     if type(value) is not int:
         raise ValueError("must be a whole number")
     return value
 
 
-def _port(value: object) -> int:
+def _check_port(value: object) -> int:
     if type(value) is not int or not 1 <= value <= PORT_MAX:
         raise ValueError(f"must be a port from 1 to {PORT_MAX}")
     return value
 
 
-def _flag(value: object) -> bool:
+def _check_flag(value: object) -> bool:
     if type(value) is not bool:
         raise ValueError("must be true or false")
     return value
 
 
-def _milliseconds(value: object) -> int:
+def _check_milliseconds(value: object) -> int:
     if type(value) is not int:
         raise ValueError("must be a whole number of milliseconds")
     return value
 
 
-def _one_of(*choices: str) -> Check:
+def _choice_checker(*choices: str) -> Check:
     def check(value: object) -> str:
         if not isinstance(value, str) or value not in choices:
             raise ValueError(f"must be {' or '.join(choices)}")
@@ -96,7 +96,7 @@ def _one_of(*choices: str) -> Check:
     return check
 
 
-def _endpoint(scheme: str, example: str) -> Check:
+def _endpoint_checker(scheme: str, example: str) -> Check:
     def check(value: object) -> str:
         reason = f"must be an endpoint such as {example}"
         if not isinstance(value, str) or not value.isprintable() or " " in value:
@@ -115,17 +115,17 @@ def _endpoint(scheme: str, example: str) -> Check:
     return check
 
 
-def _terms(value: object) -> tuple[str, ...]:
+def _check_terms(value: object) -> tuple[str, ...]:
     names = value.split(",") if isinstance(value, str) else value  # comma-separated in the environment
     if not isinstance(names, list) or not 1 <= len(names) <= TERMS_MAX:
         raise ValueError(f'must be a list of 1 to {TERMS_MAX} terms such as ["2025-1", "2025-2"]')
     try:
-        return tuple(dict.fromkeys(map(_string, names)))
+        return tuple(dict.fromkeys(map(_check_string, names)))
     except ValueError as error:
         raise ValueError(f"each term {error}") from None
 
 
-def _date(value: object) -> str:
+def _check_date(value: object) -> str:
     """Validate a TOML date, or a string in the same format."""
     try:
         if type(value) in (date, str) and str(date.fromisoformat(str(value))) == str(value):
@@ -135,42 +135,42 @@ def _date(value: object) -> str:
     raise ValueError("must be a date such as 2026-08-31")
 
 
-def _pauses(value: object) -> tuple[tuple[str, str, str], ...]:
+def _check_breaks(value: object) -> tuple[tuple[str, str, str], ...]:
     try:
         if isinstance(value, list) and all(isinstance(pause, list) for pause in value):
-            return tuple((_date(first), _date(last), _string(name)) for first, last, name in value)
+            return tuple((_check_date(first), _check_date(last), _check_string(name)) for first, last, name in value)
     except ValueError:
         pass
     raise ValueError('must be a list of breaks such as [[2026-09-07, 2026-09-07, "Labor Day"]]')
 
 
-def _time_zone(value: object) -> str:
+def _check_time_zone(value: object) -> str:
     try:
-        return ZoneInfo(_string(value)).key
+        return ZoneInfo(_check_string(value)).key
     except (ValueError, OSError, ZoneInfoNotFoundError):
         raise ValueError("must be the IANA name of a time zone, such as America/Bogota") from None
 
 
-def _path(value: object) -> str:
+def _check_path(value: object) -> str:
     if not isinstance(value, str) or not value or "\0" in value:
         raise ValueError("must be a path")
     return value
 
 
-def _socket(value: object) -> str:
-    path = _path(value)
+def _check_socket_path(value: object) -> str:
+    path = _check_path(value)
     if ":" in path:
         raise ValueError("must be the path of a Unix socket (a TCP port would let any client impersonate any user)")
     return path
 
 
-def _hosts(value: object) -> tuple[str, ...]:
+def _check_hosts(value: object) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(host, str) and host and "/" not in host for host in value):
         raise ValueError('must be a list of names such as ["rooms.example.edu"]')
     return tuple(value)
 
 
-def _nats_urls(value: object) -> tuple[str, ...]:
+def _check_nats_urls(value: object) -> tuple[str, ...]:
     if not isinstance(value, list) or not value or not all(map(_is_nats_url, value)):
         # Not a ValueError, which would be reported together with the value and any password in it.
         raise ConfigError("engine.urls", 'must be a list of URLs such as ["nats://nats-1:4222"]')
@@ -185,42 +185,44 @@ def _is_nats_url(url: object) -> bool:
         return False
 
 
-def _stream(value: object) -> str:
-    name = _name(value)
+def _check_stream_name(value: object) -> str:
+    name = _check_name(value)
     if "." in name:
         raise ValueError("must not contain '.'")
     return name
 
 
-def _replicas(value: object) -> int:
+def _check_replica_count(value: object) -> int:
     if value not in ENGINE_REPLICAS or type(value) is not int:
         raise ValueError(f"must be {' or '.join(map(str, ENGINE_REPLICAS))}")
     return value
 
 
-def _people(value: object) -> Mapping[str, tuple[str, ...]]:
+def _check_people(value: object) -> Mapping[str, tuple[str, ...]]:
     if not isinstance(value, dict) or not all(isinstance(entries, list) for entries in value.values()):
         raise ValueError('must be a table such as {"ana@example.edu" = ["operator:ana"]}')
-    return {_string(name): tuple(map(_string, entries)) for name, entries in value.items()}
+    return {_check_string(name): tuple(map(_check_string, entries)) for name, entries in value.items()}
 
 
-def _programs(value: object) -> Mapping[int | str, str]:
+def _check_programs(value: object) -> Mapping[int | str, str]:
     if not isinstance(value, dict):
         raise ValueError('must be a table such as {1 = "Biología"}')
-    return dict(_program(key, name) for key, name in value.items())
+    return dict(_check_program(key, name) for key, name in value.items())
 
 
-def _program(key: str, name: object) -> tuple[int | str, str]:
+def _check_program(key: str, name: object) -> tuple[int | str, str]:
     """Validate one program, keyed by numeric id or by a university code such as CIT1000.
 
     A code is prepended to the name unless the name already starts with it.
     """
     if any(map(str.isalpha, key)) and any(map(str.isdecimal, key)):
-        code, text = _string(key), _string(name)
-        return code, text if text.startswith(code) else _string(f"{code} {text}")
+        code, text = _check_string(key), _check_string(name)
+        return code, text if text.startswith(code) else _check_string(f"{code} {text}")
     if not (key.isascii() and key.isdigit() and len(key) <= len(str(ID_MAX)) and 1 <= int(key) <= ID_MAX):
-        raise ValueError(f"{shown(key)} is not a program id: use a code like CIT1000 or a number from 1 to {ID_MAX}")
-    return int(key), _string(name)
+        raise ValueError(
+            f"{format_bad_value(key)} is not a program id: use a code like CIT1000 or a number from 1 to {ID_MAX}"
+        )
+    return int(key), _check_string(name)
 
 
 _NAME = f"1 to {NAME_CHARS_MAX} letters, digits, `-`, `_`, `.`"
@@ -228,200 +230,220 @@ _TEXT = f"1 to {TEXT_CHARS_MAX} printable characters"
 _PATH = "path"
 
 
-def _either(choices: Iterable[str]) -> str:
+def _format_choices(choices: Iterable[str]) -> str:
     return ", ".join(f"`{choice}`" for choice in choices)
 
 
-def _zmq(description: str) -> ConfigKey:
-    return ConfigKey(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", description)
+def _zmq_endpoint_key(description: str) -> ConfigKey:
+    return ConfigKey(_endpoint_checker("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", description)
 
 
-def _time(description: str) -> ConfigKey:
-    return ConfigKey(_milliseconds, f"1 to {MILLISECONDS_MAX}", description)
+def _duration_key(description: str) -> ConfigKey:
+    return ConfigKey(_check_milliseconds, f"1 to {MILLISECONDS_MAX}", description)
 
 
-def _limit(description: str) -> ConfigKey:
-    return ConfigKey(_integer, f"1 to {LIMIT_MAX}", description)
+def _limit_key(description: str) -> ConfigKey:
+    return ConfigKey(_check_integer, f"1 to {LIMIT_MAX}", description)
 
 
 _HTTP = ConfigKey(
-    _endpoint("http", f"http://{HOST}:9600"),
+    _endpoint_checker("http", f"http://{HOST}:9600"),
     "`http://HOST:PORT`",
     "metrics, health and status; plain HTTP without a password",
 )
 TOP_SCALARS: Mapping[str, ConfigKey] = {
-    "cluster_id": ConfigKey(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
+    "cluster_id": ConfigKey(
+        _check_name, _NAME, "the cluster's name; data and processes of another cluster are refused"
+    ),
     "term": ConfigKey(
-        _string,
+        _check_string,
         _TEXT,
         "the term of requests that name none, until one is [chosen](../use/terms.md#start-the-next-term)",
     ),
     "terms": ConfigKey(
-        _terms, f"list of 1 to {TERMS_MAX} names", "the only terms that requests may name; `term` must be one of them"
+        _check_terms,
+        f"list of 1 to {TERMS_MAX} names",
+        "the only terms that requests may name; `term` must be one of them",
     ),
     "security": ConfigKey(
-        _one_of(*SECURITY),
-        _either(SECURITY),
+        _choice_checker(*SECURITY),
+        _format_choices(SECURITY),
         "`curve`: every connection is encrypted and needs a key. `none`: neither, and every endpoint must be on this "
         "host. `none-exposed`: neither, and other hosts may reach the endpoints",
     ),
-    "keys": ConfigKey(_path, _PATH, "directory of the key files"),
-    "preferred": ConfigKey(_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
+    "keys": ConfigKey(_check_path, _PATH, "directory of the key files"),
+    "preferred": ConfigKey(_check_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
     "workers": ConfigKey(
-        _integer,
+        _check_integer,
         f"1 to {WORKERS_MAX}",
         "worker processes per server, which decode requests and encode answers; without `lbb` faculties, they start "
         "on first use",
     ),
     "workers_for": ConfigKey(
-        _one_of(*WORKERS_FOR),
-        _either(WORKERS_FOR),
+        _choice_checker(*WORKERS_FOR),
+        _format_choices(WORKERS_FOR),
         "which requests go through the workers: only those of the request-reply pattern, or all",
     ),
     "catalog": ConfigKey(
-        _path,
+        _check_path,
         "path of a CSV file or spreadsheet",
         "the [list](../use/lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
         "`building`, `seats`, or equivalent titles",
     ),
     "catalog_reserves_rooms": ConfigKey(
-        _flag,
+        _check_flag,
         "`true` or `false`",
         "whether a faculty column in `catalog` [reserves rooms](../use/lists.md#rooms-of-a-faculty); "
         "`false` ignores it",
     ),
     "time_zone": ConfigKey(
-        _time_zone,
+        _check_time_zone,
         "IANA name, such as `America/Bogota`",
         "the time zone for web pages, tables, explanations, spreadsheets and calendars; JSON and CSV use UTC. A new "
         "cluster records the machine's zone unless that is UTC",
     ),
     "application": ConfigKey(
-        _one_of(*APPLICATIONS),
-        _either(APPLICATIONS),
+        _choice_checker(*APPLICATIONS),
+        _format_choices(APPLICATIONS),
         "the application to run: room allocation, or [group messaging](../use/messages.md)",
     ),
     "base_port": ConfigKey(
-        _integer,
+        _check_integer,
         f"1 to {PORT_MAX + 1 - BASE_PORTS}",
         f"endpoints that the file does not set get ports from `base_port` to `base_port` + {BASE_PORTS - 1}",
     ),
 }
 TIMING: Mapping[str, ConfigKey] = {
     "profile": ConfigKey(
-        _one_of(*PROFILES),
-        _either(PROFILES),
+        _choice_checker(*PROFILES),
+        _format_choices(PROFILES),
         "the preset that supplies the other values; `slow` is for machines that pause",
     ),
-    "beacon_ms": _time("interval between the primary's beacons (liveness messages) to the other servers"),
-    "lease_ms": _time("how long a primary serves reads after a beacon that all in-sync servers acknowledged"),
-    "stall_ms": _time("if one disk write takes longer, the server goes silent so that another can take over"),
-    "shrink_ms": _time("how long a primary waits for a backup's acknowledgement before continuing without it"),
-    "grace_ms": _time("how long the primary must be silent before a backup may take over"),
-    "hb_interval_ms": _time("interval between the primary's heartbeats to the faculties; other servers send fewer"),
-    "hb_liveness": ConfigKey(
-        _integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"
+    "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages) to the other servers"),
+    "lease_ms": _duration_key("how long a primary serves reads after a beacon that all in-sync servers acknowledged"),
+    "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
+    "shrink_ms": _duration_key("how long a primary waits for a backup's acknowledgement before continuing without it"),
+    "grace_ms": _duration_key("how long the primary must be silent before a backup may take over"),
+    "hb_interval_ms": _duration_key(
+        "interval between the primary's heartbeats to the faculties; other servers send fewer"
     ),
-    "ack_timeout_ms": _time("how long a proposal holds its rooms; the faculty must answer within this time"),
-    "retry_ms": _time(
+    "hb_liveness": ConfigKey(
+        _check_integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"
+    ),
+    "ack_timeout_ms": _duration_key("how long a proposal holds its rooms; the faculty must answer within this time"),
+    "retry_ms": _duration_key(
         "how long a faculty waits for a server's reply before resending a request; a busy `lbb` faculty waits up to "
         "four times as long"
     ),
-    "answer_ms": _time("a program gets an answer within this time, `UNKNOWN` if the result is not known by then"),
+    "answer_ms": _duration_key(
+        "a program gets an answer within this time, `UNKNOWN` if the result is not known by then"
+    ),
 }
 LIMITS: Mapping[str, ConfigKey] = {
-    "requests_per_s": _limit("sustained requests per second"),
-    "burst_requests": _limit("maximum burst of requests after an idle period"),
-    "in_flight_max": _limit("maximum unanswered requests"),
+    "requests_per_s": _limit_key("sustained requests per second"),
+    "burst_requests": _limit_key("maximum burst of requests after an idle period"),
+    "in_flight_max": _limit_key("maximum unanswered requests"),
 }
 SCALARS: Mapping[str, ConfigKey] = {
     **{name: key for name, key in TOP_SCALARS.items() if name != "application"},
     **{f"timing.{name}": key for name, key in TIMING.items()},
     **{f"limits.{name}": key for name, key in LIMITS.items()},
 }
-WHOLE_NUMBERS = frozenset(name for name, key in SCALARS.items() if key.check in (_integer, _milliseconds))
+WHOLE_NUMBERS = frozenset(name for name, key in SCALARS.items() if key.check in (_check_integer, _check_milliseconds))
 """Keys whose values are converted to integers when they are given as text, as in environment variables."""
 
 SERVER: Mapping[str, ConfigKey] = {
-    "name": ConfigKey(_name, _NAME, "the server's name, as in `aulario server NAME`; required"),
-    "requests": _zmq("receives requests from faculties and operators"),
-    "heartbeats": _zmq("publishes heartbeats to faculties"),
-    "batches": _zmq("publishes new log events to the other servers"),
-    "beacons": _zmq("publishes the primary's beacons to the other servers"),
-    "repair": _zmq("receives acknowledgements and repair requests from the other servers"),
+    "name": ConfigKey(_check_name, _NAME, "the server's name, as in `aulario server NAME`; required"),
+    "requests": _zmq_endpoint_key("receives requests from faculties and operators"),
+    "heartbeats": _zmq_endpoint_key("publishes heartbeats to faculties"),
+    "batches": _zmq_endpoint_key("publishes new log events to the other servers"),
+    "beacons": _zmq_endpoint_key("publishes the primary's beacons to the other servers"),
+    "repair": _zmq_endpoint_key("receives acknowledgements and repair requests from the other servers"),
     "http": _HTTP,
-    "data": ConfigKey(_path, _PATH, "directory of the log"),
+    "data": ConfigKey(_check_path, _PATH, "directory of the log"),
     "web_http": ConfigKey(
         _HTTP.check,
         _HTTP.values,
         "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
         "waits for that interface",
     ),
-    "web_port": ConfigKey(_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API, on 127.0.0.1"),
-    "web_socket": ConfigKey(_socket, "path of a Unix socket", "replaces `web.socket` for that interface"),
+    "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API, on 127.0.0.1"),
+    "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` for that interface"),
 }
 WITNESS: Mapping[str, ConfigKey] = {
-    "endpoint": _zmq("receives requests from the servers"),
+    "endpoint": _zmq_endpoint_key("receives requests from the servers"),
     "http": _HTTP,
-    "data": ConfigKey(_path, _PATH, "directory of the register, which records the primary and the in-sync servers"),
+    "data": ConfigKey(
+        _check_path, _PATH, "directory of the register, which records the primary and the in-sync servers"
+    ),
 }
 FACULTY: Mapping[str, ConfigKey] = {
-    "id": ConfigKey(_integer, f"1 to {ID_MAX}", "the faculty's number, as in `aulario faculty ID`; required"),
-    "name": ConfigKey(_string, _TEXT, "the faculty's name"),
+    "id": ConfigKey(_check_integer, f"1 to {ID_MAX}", "the faculty's number, as in `aulario faculty ID`; required"),
+    "name": ConfigKey(_check_string, _TEXT, "the faculty's name"),
     "pattern": ConfigKey(
-        _one_of(*PATTERNS),
-        _either(PATTERNS),
+        _choice_checker(*PATTERNS),
+        _format_choices(PATTERNS),
         "how it connects to the servers: `async` sends many requests over one connection; `lbb` is a broker that "
         "opens one request-reply connection for each transaction",
     ),
     "one_round_trip": ConfigKey(
-        _flag,
+        _check_flag,
         "`true` or `false`",
         "accept proposals in advance, so that a request takes "
         "[one round trip](../develop/architecture.md#one-round-trip) to the "
         "server instead of two. Applies only to `async`. New clusters set it to `true`",
     ),
-    "endpoint": _zmq("receives requests from the faculty's programs"),
+    "endpoint": _zmq_endpoint_key("receives requests from the faculty's programs"),
     "http": _HTTP,
-    "data": ConfigKey(_path, _PATH, "directory that stores the program ids"),
+    "data": ConfigKey(_check_path, _PATH, "directory that stores the program ids"),
     "programs": ConfigKey(
-        _programs,
+        _check_programs,
         f"table of number (1 to {ID_MAX}) or code = name",
         'programs with fixed ids; others are assigned one. `CIT1000 = "Física"` is the program *CIT1000 Física*',
     ),
 }
 WEB: Mapping[str, ConfigKey] = {
-    "socket": ConfigKey(_socket, "path of a Unix socket", "the socket that the university's proxy connects to"),
+    "socket": ConfigKey(
+        _check_socket_path, "path of a Unix socket", "the socket that the university's proxy connects to"
+    ),
     "hosts": ConfigKey(
-        _hosts, "list of names", "the host names under which browsers reach the proxy or the web interface"
+        _check_hosts, "list of names", "the host names under which browsers reach the proxy or the web interface"
     ),
     "people": ConfigKey(
-        _people,
+        _check_people,
         "table of name = list of principals",
         "the principals that each signed-in user may act as; all other users have read-only access",
     ),
     "public_timetable": ConfigKey(
-        _flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
+        _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
     ),
 }
 ENGINE: Mapping[str, ConfigKey] = {
-    "urls": ConfigKey(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"),
-    "stream": ConfigKey(_stream, _NAME.rpartition(",")[0], "the stream that stores the log; also its subject prefix"),
-    "replicas": ConfigKey(_replicas, _either(map(str, ENGINE_REPLICAS)), "how many NATS servers hold the stream"),
-    "credentials": ConfigKey(_path, _PATH, "credentials file (`.creds`) of the NATS account"),
-    "ca": ConfigKey(_path, _PATH, "CA certificate file for the NATS servers, if the system does not trust their CA"),
+    "urls": ConfigKey(
+        _check_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"
+    ),
+    "stream": ConfigKey(
+        _check_stream_name, _NAME.rpartition(",")[0], "the stream that stores the log; also its subject prefix"
+    ),
+    "replicas": ConfigKey(
+        _check_replica_count, _format_choices(map(str, ENGINE_REPLICAS)), "how many NATS servers hold the stream"
+    ),
+    "credentials": ConfigKey(_check_path, _PATH, "credentials file (`.creds`) of the NATS account"),
+    "ca": ConfigKey(
+        _check_path, _PATH, "CA certificate file for the NATS servers, if the system does not trust their CA"
+    ),
 }
 DATES: Mapping[str, ConfigKey] = {
-    "first": ConfigKey(_date, "date", "the first day of the term; required"),
-    "last": ConfigKey(_date, "date", "the last day of the term; required"),
-    "pauses": ConfigKey(_pauses, "list of [first day, last day, name]", "holidays and exam periods"),
+    "first": ConfigKey(_check_date, "date", "the first day of the term; required"),
+    "last": ConfigKey(_check_date, "date", "the last day of the term; required"),
+    "pauses": ConfigKey(_check_breaks, "list of [first day, last day, name]", "holidays and exam periods"),
 }
 PART: Mapping[str, ConfigKey] = {
-    "name": ConfigKey(_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
-    "endpoint": _zmq("receives requests; required"),
+    "name": ConfigKey(_check_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
+    "endpoint": _zmq_endpoint_key("receives requests; required"),
     "http": ConfigKey(_HTTP.check, _HTTP.values, f"{_HTTP.means}; required"),
-    "data": ConfigKey(_path, _PATH, "directory of its data, if it keeps any"),
-    "standby": ConfigKey(_flag, "`true`, `false`", "whether it is started only to replace another process"),
+    "data": ConfigKey(_check_path, _PATH, "directory of its data, if it keeps any"),
+    "standby": ConfigKey(_check_flag, "`true`, `false`", "whether it is started only to replace another process"),
 }
 TOP: Mapping[str, ConfigKey | None] = {
     **TOP_SCALARS,
@@ -429,7 +451,7 @@ TOP: Mapping[str, ConfigKey | None] = {
 }
 
 
-def nearest(key: str, known_keys: Iterable[str]) -> str:
+def spelling_hint(key: str, known_keys: Iterable[str]) -> str:
     from difflib import get_close_matches
 
     closest_names = get_close_matches(key, list(known_keys), n=1, cutoff=0.5)
@@ -439,8 +461,8 @@ def nearest(key: str, known_keys: Iterable[str]) -> str:
 def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known_keys: Iterable[str]) -> None:
     for key in table:
         if key not in known_keys:
-            name = key if key.isprintable() and len(key) <= SHOWN_CHARS_MAX else shown(key)
-            raise ConfigError(f"{prefix}{name}", f"unknown key{nearest(key, known_keys)}")
+            name = key if key.isprintable() and len(key) <= SHOWN_CHARS_MAX else format_bad_value(key)
+            raise ConfigError(f"{prefix}{name}", f"unknown key{spelling_hint(key, known_keys)}")
 
 
 def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> dict[str, Any]:
@@ -453,11 +475,11 @@ def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> 
         try:
             validated_values[key] = keys[key].check(value)
         except ValueError as error:
-            raise ConfigError(f"{prefix}{key}", f"{error}, not {shown(value)}") from None
+            raise ConfigError(f"{prefix}{key}", f"{error}, not {format_bad_value(value)}") from None
     return validated_values
 
 
-def shown(value: object) -> str:
+def format_bad_value(value: object) -> str:
     """Format an invalid value for an error message: on one line, and truncated if it is long."""
     text = repr(value)
     return text if len(text) <= SHOWN_CHARS_MAX else f"{text[: SHOWN_CHARS_MAX - 1]}…"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from io import StringIO
 
 
-def decoded(data: bytes) -> str:
+def decode_text(data: bytes) -> str:
     """Decode a file's contents and strip the BOM. Raises UnicodeDecodeError."""
     if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
         return data.decode("utf-16")
@@ -20,9 +20,9 @@ def lines_in(data: bytes) -> Iterator[str]:
 
     A BOM is stripped from every line, because the file may have been concatenated from several.
     """
-    return (line.removeprefix("\ufeff") for line in StringIO(decoded(data), newline=None))
+    return (line.removeprefix("\ufeff") for line in StringIO(decode_text(data), newline=None))
 
 
-def line_of(error: UnicodeDecodeError) -> int:
+def error_line_number(error: UnicodeDecodeError) -> int:
     """Return the number of the line on which decoding failed."""
     return error.object[: error.start].count(b"\n") + 1

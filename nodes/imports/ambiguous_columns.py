@@ -19,7 +19,7 @@ from nodes.imports.columns import (
     cell_at,
     field_for_title,
     has_row_numbers,
-    shortened,
+    truncate_for_message,
 )
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic
@@ -50,12 +50,12 @@ _MEETING_WORDS: Final = (
 """Title words of columns in which the meetings of one section normally differ."""
 
 
-def _title(column: Column) -> str:
+def _normalized_title(column: Column) -> str:
     return " ".join(words_in(column.title)) or column.title
 
 
 def _ignored_columns(table: DetectedTable, titles: frozenset[str]) -> list[int]:
-    return [index for index in table.column_indexes(IGNORED) if _title(table.columns[index]) in titles]
+    return [index for index in table.column_indexes(IGNORED) if _normalized_title(table.columns[index]) in titles]
 
 
 def _filled_cells(table: DetectedTable, index: int) -> list[str]:
@@ -71,7 +71,7 @@ def with_course_numbers(table: DetectedTable) -> DetectedTable:
         candidates = sorted(_ignored_columns(table, _COURSE_NUMBER_TITLES), key=lambda index: index != subject + 1)
         for number in [index for index in candidates if _has_course_numbers(table, index, subject)][:1]:
             for index in table.column_indexes(PROGRAM):  # titles stand in only for missing course numbers
-                if _title(table.columns[index]) in SECTIONS.key_titles:
+                if _normalized_title(table.columns[index]) in SECTIONS.key_titles:
                     table = table.with_field(index, IGNORED)
             table = table.with_field(subject, PROGRAM).with_field(number, PROGRAM)
     if table.column_index(CRN) is None:
@@ -110,21 +110,21 @@ def with_faculty_column(
     (`is_explicit`) are never changed.
     """
 
-    def names_faculties(index: int) -> bool:
-        return any(faculties.number(cell) is not None for cell in set(_filled_cells(table, index)))
+    def has_faculty_names(index: int) -> bool:
+        return any(faculties.find_id(cell) is not None for cell in set(_filled_cells(table, index)))
 
     index = table.column_index(FACULTY)
-    if index is not None and (names_faculties(index) or (has_default and not _filled_cells(table, index))):
+    if index is not None and (has_faculty_names(index) or (has_default and not _filled_cells(table, index))):
         return table
     if not is_explicit and not has_default:
-        colleges = sorted(_ignored_columns(table, _COLLEGE_TITLES), key=names_faculties, reverse=True)
-        has_sheets = any(faculties.number(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
+        colleges = sorted(_ignored_columns(table, _COLLEGE_TITLES), key=has_faculty_names, reverse=True)
+        has_sheets = any(faculties.find_id(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
         if colleges and (index is not None or not has_sheets):
             table = table if index is None else table.with_field(index, IGNORED)
             table, index = table.with_field(colleges[0], FACULTY), colleges[0]
-    if index is None or names_faculties(index):
+    if index is None or has_faculty_names(index):
         return table
-    title = shortened(table.columns[index].title) or str(index + 1)
+    title = truncate_for_message(table.columns[index].title) or str(index + 1)
     if has_default and not is_explicit:
         return table.with_field(index, IGNORED).with_note(Diagnostic("teachers", (title,)))
     return table.with_note(Diagnostic("no_known_faculty", (title,)))

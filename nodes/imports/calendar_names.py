@@ -46,7 +46,7 @@ _IGNORED: Final = str.maketrans(
 _PREFIX_MIN: Final = 2
 
 
-def fold(text: str) -> str:
+def fold_case(text: str) -> str:
     """Normalize case and spacing. Accents are kept: Slovak `st` is Wednesday and `št` is Thursday."""
     return " ".join(normalize("NFKC", text).casefold().translate(_IGNORED).split())
 
@@ -62,29 +62,32 @@ class LocalizedNames:
     """The names of the days or months in one language. Days and months are numbered from 0."""
 
     def __init__(self, names: Iterable[tuple[str, int]]) -> None:
-        self._exact: dict[str, set[int]] = {}
-        self._unaccented: dict[str, set[int]] = {}
+        self._numbers_by_name: dict[str, set[int]] = {}
+        self._numbers_by_unaccented: dict[str, set[int]] = {}
         for name, number in names:
-            key = " ".join(word for word in split_words(fold(name)) if word not in ("-", "feira"))
+            key = " ".join(word for word in split_words(fold_case(name)) if word not in ("-", "feira"))
             if key and not re.search(r"\d", name):
-                self._exact.setdefault(key, set()).add(number)
-                self._unaccented.setdefault(fold_for_search(key), set()).add(number)
-        self.phrases = frozenset(name for name in self._unaccented if " " in name)
+                self._numbers_by_name.setdefault(key, set()).add(number)
+                self._numbers_by_unaccented.setdefault(fold_for_search(key), set()).add(number)
+        self.phrases = frozenset(name for name in self._numbers_by_unaccented if " " in name)
 
     def find(self, word: str) -> set[int]:
         """Return the numbers that a folded word may stand for, ignoring accents unless they tell two names apart."""
-        return self._exact.get(word) or self._unaccented.get(fold_for_search(word), set())
+        return self._numbers_by_name.get(word) or self._numbers_by_unaccented.get(fold_for_search(word), set())
 
-    def has_exactly(self, word: str) -> bool:
-        return word in self._exact
+    def has_exact_name(self, word: str) -> bool:
+        return word in self._numbers_by_name
 
-    def complete(self, word: str) -> set[int]:
+    def find_by_prefix(self, word: str) -> set[int]:
         """Like `find`, but also accept the beginning of a name, such as `mierc`, if it fits only one day or month."""
         if (matches := self.find(word)) or len(word) < _PREFIX_MIN:
             return matches
         prefix = fold_for_search(word)
         matches = {
-            number for name, numbers in self._unaccented.items() if name.startswith(prefix) for number in numbers
+            number
+            for name, numbers in self._numbers_by_unaccented.items()
+            if name.startswith(prefix)
+            for number in numbers
         }
         return matches if len(matches) == 1 else set()
 
@@ -95,12 +98,12 @@ class Language(NamedTuple):
     months: LocalizedNames
 
 
-def _extra_days(code: str) -> list[tuple[str, int]]:
+def _extra_day_names(code: str) -> list[tuple[str, int]]:
     return [(name, day) for day, names in enumerate(_EXTRA_DAYS.get(code, "").split(",")) for name in names.split()]
 
 
 BUILT_IN: Final = {
-    code: Language(code, LocalizedNames(_extra_days(code)), LocalizedNames(())) for code in BUILT_IN_DAYS
+    code: Language(code, LocalizedNames(_extra_day_names(code)), LocalizedNames(())) for code in BUILT_IN_DAYS
 }
 
 
@@ -114,7 +117,7 @@ def all_languages() -> Sequence[Language]:
         # Babel's own loader would keep each complete locale in memory for the life of the process.
         with open(resolve_locale_filename(code), "rb") as file:
             data = pickle.load(file)
-        days = [*_cldr_names(data["days"]), *_extra_days(code)]
+        days = [*_cldr_names(data["days"]), *_extra_day_names(code)]
         months = [(name, number - 1) for name, number in _cldr_names(data["months"])]
         languages.append(Language(code, LocalizedNames(days), LocalizedNames(months)))
     return languages

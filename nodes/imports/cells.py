@@ -7,8 +7,8 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import clean_text
-from nodes.imports.calendar_names import all_languages, fold
-from projections.rooms.domain.name_matching import spelling
+from nodes.imports.calendar_names import all_languages, fold_case
+from projections.rooms.domain.name_matching import normalize_name
 
 _WORD: Final = re.compile(r"[^\W_]+")
 _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
@@ -30,7 +30,7 @@ def word_set(text: str) -> frozenset[str]:
 
 def words_in(text: str) -> list[str]:
     """Return the normalized words of `text`. Both `roomName` and `room_name` consist of two words."""
-    return _WORD.findall(spelling(_CAPITAL.sub(" ", text)))
+    return _WORD.findall(normalize_name(_CAPITAL.sub(" ", text)))
 
 
 _MONTHS: Final = word_set(
@@ -52,7 +52,7 @@ def is_ditto_mark(text: str) -> bool:
 
 def means_no(text: str) -> bool:
     """Return whether a cell of a yes/no column means no. Empty cells and placeholders count as no."""
-    return spelling(text) in _NO
+    return normalize_name(text) in _NO
 
 
 def whole_number(text: str) -> int | None:
@@ -85,9 +85,11 @@ def _is_month(word: str, text: str) -> bool:
 
     In less common languages only the exact form that spreadsheets write counts, because `2 pro` may be a real name.
     """
-    if spelling(word) in _MONTHS:
+    if normalize_name(word) in _MONTHS:
         return True
-    return bool(re.match(r"\d\d[-.]\w", text)) and any(language.months.find(fold(word)) for language in all_languages())
+    return bool(re.match(r"\d\d[-.]\w", text)) and any(
+        language.months.find(fold_case(word)) for language in all_languages()
+    )
 
 
 def labels_in(text: str) -> list[str]:

@@ -124,7 +124,7 @@ def one_line(cell: str) -> str:
     return text if text.isprintable() else " ".join(text.split())
 
 
-def by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Callable[[Row], _Result]:
+def cache_by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Callable[[Row], _Result]:
     """Cache a function that depends only on some cells of a row. Long lists repeat the same few times and dates."""
     cells_of = itemgetter(*indexes) if indexes else lambda _: None
     results: dict[object, _Result] = {}
@@ -141,7 +141,7 @@ def by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Calla
     return cached
 
 
-def shortened(text: str) -> str:
+def truncate_for_message(text: str) -> str:
     """Truncate text from a file so that it can be quoted in a message."""
     return text if len(text) <= _SHOWN_CHARS else f"{text[: _SHOWN_CHARS - 1]}…"
 

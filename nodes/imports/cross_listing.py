@@ -14,15 +14,15 @@ from typing import Final, NamedTuple
 
 from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
 from nodes.imports.cells import is_placeholder, means_no, word_set, words_in
-from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, by_cells, cell_at
+from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
 from nodes.imports.files.tables import Row
 from nodes.imports.list_options import TermDetails
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import ParsedRequestRow
-from nodes.imports.sections import ImportedSection, names_room
+from nodes.imports.sections import ImportedSection, is_room_name
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -50,7 +50,7 @@ def section_groups(
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections."""
     clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed, room_finder))
-    capacities = _capacities(term.catalog)
+    capacities = _room_capacities(term.catalog)
     if not any(clues.rooms) and not any(clues.cells):
         return []
     by_times = defaultdict[object, list[int]](list)
@@ -59,12 +59,12 @@ def section_groups(
         by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
     groups = []
     for indexes in by_times.values():
-        for linked in _connected(clues.links(indexes)):
+        for linked in _connected_groups(clues.cross_listed_pairs(indexes)):
             # Sorted by name, so that reordering the file does not change the request.
-            linked.sort(key=lambda index: _name(sections[index]))
+            linked.sort(key=lambda index: _section_name(sections[index]))
             for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
                 members = linked[start : start + FURTHER_NAMES_MAX + 1]
-                if len({_name(sections[index]) for index in members}) > 1:
+                if len({_section_name(sections[index]) for index in members}) > 1:
                     common_rooms = set.intersection(*(clues.rooms[index] for index in members))
                     capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
                     groups.append(SectionGroup(members, capacity))
@@ -78,18 +78,18 @@ def cross_listing_columns(table: DetectedTable) -> list[int]:
     ]  # fmt: skip
 
 
-def _name(section: ImportedSection) -> str:
+def _section_name(section: ImportedSection) -> str:
     return section_name(section.parsed.program, (section.parsed.fit or ANY).group)
 
 
 @lru_cache(maxsize=4_096)
-def _key(text: str) -> str:
-    return " ".join(words_in(spelling(text)))
+def _match_key(text: str) -> str:
+    return " ".join(words_in(normalize_name(text)))
 
 
-def _capacities(catalog: Catalog | None) -> dict[str, int]:
+def _room_capacities(catalog: Catalog | None) -> dict[str, int]:
     rooms = catalog.rooms if catalog else ()
-    return {_key(name): room.seats for room in rooms for name in (f"{room.building} {room.id}", room.id)}
+    return {_match_key(name): room.seats for room in rooms for name in (f"{room.building} {room.id}", room.id)}
 
 
 def _listed_rooms(
@@ -111,16 +111,16 @@ def _listed_rooms(
         for room in rooms:
             cell = cell_at(row, room)
             # A place such as `Main Campus` holds many rooms.
-            if names_room(cell) and (trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell)):
+            if is_room_name(cell) and (trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell)):
                 name = " ".join(cell_at(row, index) for index in (*buildings, room))
-                found.add((_key(name), _key(" ".join(cell_at(row, index) for index in places))))
+                found.add((_match_key(name), _match_key(" ".join(cell_at(row, index) for index in places))))
         return frozenset(found)
 
-    cached_rooms = by_cells([*buildings, *rooms, *places], partial(rooms_of, trusts_places=not has_only_places))
+    cached_rooms = cache_by_cells([*buildings, *rooms, *places], partial(rooms_of, trusts_places=not has_only_places))
     listed_rooms = []
     for section in sections:
         # Sections that share a request stay together, whatever their place is called.
-        is_combined = has_only_places and _name(section) in already_combined
+        is_combined = has_only_places and _section_name(section) in already_combined
         read = partial(rooms_of, trusts_places=True) if is_combined else cached_rooms
         listed_rooms.append(set[tuple[str, str]]().union(*map(read, section.rows)) if rooms else set())
     return listed_rooms
@@ -137,13 +137,13 @@ class _CrossListingClues:
         self.rooms = rooms
         self.cells = [
             {
-                _key(cell) for row in section.rows for index in columns
+                _match_key(cell) for row in section.rows for index in columns
                 if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
             } - _MARKS if columns else set()
             for section in sections
         ]  # fmt: skip
 
-    def links(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
+    def cross_listed_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
         """Yield the cross-listed pairs among sections that have the same meeting times."""
         first_index: dict[tuple[str, object], int] = {}
         for index in indexes:
@@ -158,7 +158,7 @@ class _CrossListingClues:
                 for word in set(cell.split(" ")):
                     by_word[word].append((index, f" {cell} "))
 
-        def containing(name: str) -> Iterator[tuple[int, str]]:
+        def cells_containing(name: str) -> Iterator[tuple[int, str]]:
             # Searching only the cells with the name's rarest word avoids comparing every pair of sections.
             cells = min((by_word.get(word, []) for word in name.split(" ")), key=len)
             return ((index, cell) for index, cell in cells if f" {name} " in cell)
@@ -168,14 +168,14 @@ class _CrossListingClues:
             courses[self._sections[index].parsed.program].append(index)
         for course, members in courses.items():
             if len(members) == 1:
-                key = _key(course)
-                yield from ((index, members[0]) for index, cell in containing(key) if cell == f" {key} ")
+                key = _match_key(course)
+                yield from ((index, members[0]) for index, cell in cells_containing(key) if cell == f" {key} ")
             for other in members:
-                for name in filter(None, (_name(self._sections[other]), self._sections[other].crn)):
-                    yield from ((index, other) for index, _ in containing(_key(name)))
+                for name in filter(None, (_section_name(self._sections[other]), self._sections[other].crn)):
+                    yield from ((index, other) for index, _ in cells_containing(_match_key(name)))
 
 
-def _connected(links: Iterable[tuple[int, int]]) -> list[list[int]]:
+def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
     groups: dict[int, list[int]] = {}
     for left, right in links:
         target, other_group = groups.setdefault(left, [left]), groups.setdefault(right, [right])

@@ -34,10 +34,10 @@ _MIDNIGHT: Final = re.compile(r"0?0:00|12:00(?::00)? ?am", re.IGNORECASE)
 def with_date_columns(table: DetectedTable, time_zone: str | None) -> DetectedTable:
     """Return the table with days that are dates read as dates, and dates that include a time read as times."""
     for index in table.column_indexes(DAYS):
-        if holds_dates(table.distinct_cells(index)):
+        if are_mostly_dates(table.distinct_cells(index)):
             table = table.with_field(index, DATES)
     if not table.column_indexes(HOURS, FROM, *WEEKDAYS):
-        timed = [index for index in table.column_indexes(DATES) if holds_dates_with_times(table.distinct_cells(index))]
+        timed = [index for index in table.column_indexes(DATES) if are_mostly_datetimes(table.distinct_cells(index))]
         for index, field in zip(timed, (FROM, UNTIL), strict=False):
             has_ranges = any(_is_range(cell) for cell in table.distinct_cells(index))
             table = table.with_field(index, HOURS if has_ranges else field)
@@ -46,11 +46,11 @@ def with_date_columns(table: DetectedTable, time_zone: str | None) -> DetectedTa
     return table
 
 
-def holds_dates(cells: Collection[str]) -> bool:
+def are_mostly_dates(cells: Collection[str]) -> bool:
     return 2 * len(cells_with_dates(cells)) > len(cells)
 
 
-def holds_dates_with_times(cells: Collection[str]) -> bool:
+def are_mostly_datetimes(cells: Collection[str]) -> bool:
     """Return whether most cells have a date and a time at which a meeting might begin."""
     times = [time for cell in cells if (time := split_time(cell)[1]) and not _ODD_TIME.match(time)]
     return 2 * len(times) > len(cells) and not all(map(_MIDNIGHT.match, times))
@@ -85,7 +85,7 @@ def _with_local_times(table: DetectedTable, index: int, time_zone: str | None) -
     return table.with_note(Diagnostic("offset_converted", (time_zone,))) if is_shifted else table
 
 
-def unused_dates(table: DetectedTable) -> Iterator[Diagnostic]:
+def unused_date_warnings(table: DetectedTable) -> Iterator[Diagnostic]:
     """Yield a warning for each column with dates that is not read as dates or times."""
     used_indexes = {
         *table.column_indexes(DATES, WEEKS, DAYS, HOURS, FROM, UNTIL, *WEEKDAYS),

@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from functools import lru_cache
 from typing import Final
 
-from nodes.imports.calendar_names import all_languages, fold, split_words
+from nodes.imports.calendar_names import all_languages, fold_case, split_words
 from nodes.imports.weekdays import TimeParseError
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
@@ -79,14 +79,14 @@ def is_open_range(cell: str) -> bool:
 
 
 def _looks_like_date(cell: str) -> bool:
-    text = _with_some_year(fold(cell))
+    text = _with_placeholder_year(fold_case(cell))
     if _NUMERIC.fullmatch(text):
         return True
     word = _month_word(text)
     return bool(word) and any(language.months.find(word) for language in all_languages())
 
 
-def _with_some_year(text: str) -> str:
+def _with_placeholder_year(text: str) -> str:
     """Add a year to a date that has none, so that the patterns of complete dates match it."""
     if match := _NUMERIC_WITHOUT_YEAR.fullmatch(text):
         return f"{match[1]}/{_SOME_YEAR}"
@@ -95,7 +95,7 @@ def _with_some_year(text: str) -> str:
     return text
 
 
-def is_serial(cell: str) -> bool:
+def is_serial_date(cell: str) -> bool:
     """Return whether a cell has a date or time as spreadsheets store it: days since 1900, such as `47833.375`."""
     return _SERIAL.fullmatch(cell) is not None
 
@@ -122,30 +122,32 @@ class DateParser:
     """
 
     def __init__(self, cells: Iterable[str], midterm: date | None = None) -> None:
-        self._midterm = midterm
-        texts = {_with_some_year(fold(split_time(cell)[0])) for cell in set(cells)}
+        self._middle_of_term = midterm
+        texts = {_with_placeholder_year(fold_case(split_time(cell)[0])) for cell in set(cells)}
         numeric_dates = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
         self._is_day_first = any(int(match[1]) > 12 for match in numeric_dates)
         self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
-        self._months = _months({word for text in texts if not _NUMERIC.fullmatch(text) and (word := _month_word(text))})
+        self._months_by_word = _possible_months(
+            {word for text in texts if not _NUMERIC.fullmatch(text) and (word := _month_word(text))}
+        )
         self._cache: dict[str, date] = {}
 
     def read(self, cell: str) -> date:
         """Return the date in a cell, or raise `TimeParseError`."""
         if cell not in self._cache:
-            text = fold(split_time(cell)[0])
-            complete_text = _with_some_year(text)
-            year, month, day = self._parts(complete_text, cell)
+            text = fold_case(split_time(cell)[0])
+            complete_text = _with_placeholder_year(text)
+            year, month, day = self._year_month_day(complete_text, cell)
             try:
                 result = date(year if year > 99 else 2000 + year, month, day)
             except ValueError:
                 raise TimeParseError("no_date", cell) from None
-            self._cache[cell] = result if complete_text == text else self._in_term(result, complete_text, cell)
+            self._cache[cell] = result if complete_text == text else self._with_term_year(result, complete_text, cell)
         return self._cache[cell]
 
-    def _in_term(self, day: date, text: str, cell: str) -> date:
+    def _with_term_year(self, day: date, text: str, cell: str) -> date:
         """Move a date that had no year into the term's year, or raise `TimeParseError`."""
-        if (midterm := self._midterm) is None:
+        if (midterm := self._middle_of_term) is None:
             raise TimeParseError("no_year", cell)
         days_into_month = timedelta(day.day - 1)
         years = range(midterm.year - 1, midterm.year + 2)
@@ -161,7 +163,7 @@ class DateParser:
             raise TimeParseError("other_year", cell, str(year))
         return day
 
-    def readings(self, cell: str) -> set[date]:
+    def possible_dates(self, cell: str) -> set[date]:
         """Return the dates that a cell may mean: two if its day and month are ambiguous, and none if it is invalid."""
         with suppress(TimeParseError):
             return {self.read(cell)}
@@ -171,7 +173,7 @@ class DateParser:
                 dates.add(DateParser([example, cell]).read(cell))
         return dates
 
-    def _parts(self, text: str, cell: str) -> tuple[int, int, int]:
+    def _year_month_day(self, text: str, cell: str) -> tuple[int, int, int]:
         if match := _NUMERIC.fullmatch(text):
             first, second, last = map(int, match.groups())
             if len(match[1]) == 4:
@@ -179,8 +181,8 @@ class DateParser:
             if self._is_day_first == self._is_month_first and first != second:
                 raise TimeParseError("unclear_date", cell)
             return (last, second, first) if self._is_day_first else (last, first, second)
-        match, months = _NAMED.fullmatch(text), self._months.get(_month_word(text))
-        if is_serial(cell):
+        match, months = _NAMED.fullmatch(text), self._months_by_word.get(_month_word(text))
+        if is_serial_date(cell):
             raise TimeParseError("serial", cell)
         if match is None or not months or _DAY_OR_YEAR.fullmatch(text):
             raise TimeParseError("no_date", cell)
@@ -197,7 +199,7 @@ def _month_word(text: str) -> str:
     return words[-1] if words else ""
 
 
-def _months(words: set[str]) -> Mapping[str, set[int]]:
+def _possible_months(words: set[str]) -> Mapping[str, set[int]]:
     """Return the months that each word may mean in the languages that know the most of the words.
 
     For example, `listopad` is November in Polish and October in Croatian.

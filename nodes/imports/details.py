@@ -27,7 +27,7 @@ class DetailsReader:
         self._notes = notes
         columns: dict[str, list[int]] = {}
         for index in table.extra_indexes(*DETAIL_FIELDS):
-            columns.setdefault(_name_of(table, index), []).append(index)
+            columns.setdefault(_detail_name(table, index), []).append(index)
         for index in table.column_indexes(PROGRAM):  # a title may also serve as the course's name
             if extra_field_for_title(table.columns[index].title) == TITLE:
                 columns.setdefault(TITLE, [index])
@@ -44,23 +44,23 @@ class DetailsReader:
             cells = sorted({detail_text(cell_at(row, index)) for row in rows for index in indexes})
             if text := "; ".join(filter(None, cells)):
                 texts[name] = text
-        return fitted_details(texts, self._notes, rows[0])
+        return details_within_limits(texts, self._notes, rows[0])
 
 
-def fitted_details(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:
+def details_within_limits(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:
     """Return clean texts as a request's details, shortening or dropping those that exceed a limit, with a note."""
     names = sorted(texts)
     for name in names[DETAILS_MAX:]:
         notes.add("many_details", str(DETAILS_MAX), name, rows=[row])
     kept_texts = {name: texts[name] for name in names[:DETAILS_MAX]}
-    fitted_texts = _within_limits(kept_texts)
+    fitted_texts = _truncate_to_limits(kept_texts)
     for name, text in kept_texts.items():
         if fitted_texts.get(name) != text:
             notes.add("long_detail", name, rows=[row])
     return tuple(fitted_texts.items())
 
 
-def _name_of(table: DetectedTable, index: int) -> str:
+def _detail_name(table: DetectedTable, index: int) -> str:
     if table.extra_fields[index] != DETAIL:
         return table.extra_fields[index]
     title = table.columns[index].title.removeprefix(DETAIL_PREFIX)
@@ -73,7 +73,7 @@ def detail_text(cell: str) -> str:
     return "" if is_placeholder(cell) or detect_conversion(cell) == "error" else clean_text(cell)
 
 
-def _within_limits(texts: Mapping[str, str]) -> Mapping[str, str]:
+def _truncate_to_limits(texts: Mapping[str, str]) -> Mapping[str, str]:
     """Shorten the longest texts until each fits its own limit and all fit into a request."""
     sizes = {name: len(name.encode()) + len(text.encode()) for name, text in texts.items()}
     if sum(sizes.values()) <= TEXT_CHARS_MAX:
@@ -81,13 +81,13 @@ def _within_limits(texts: Mapping[str, str]) -> Mapping[str, str]:
     fitted_texts, free_bytes = {}, DETAILS_BYTES_MAX
     for position, name in enumerate(sorted(texts, key=sizes.__getitem__)):
         share = free_bytes // (len(texts) - position)
-        if text := _shortened(texts[name], share - len(name.encode())):
+        if text := _truncate_text(texts[name], share - len(name.encode())):
             fitted_texts[name] = text
             free_bytes -= len(name.encode()) + len(text.encode())
     return dict(sorted(fitted_texts.items()))
 
 
-def _shortened(text: str, bytes_max: int) -> str:
+def _truncate_text(text: str, bytes_max: int) -> str:
     if len(text) <= TEXT_CHARS_MAX and len(text.encode()) <= bytes_max:
         return text
     size = max(bytes_max - len(_ELLIPSIS.encode()), 0)

@@ -32,9 +32,9 @@ def duration_in(cell: str, title: str) -> int:
     if match := _CLOCK.fullmatch(text):
         minutes = 60 * int(match[1]) + int(match[2])
     elif match := _WITH_UNITS.fullmatch(text):
-        minutes = 60 * _number(match[1] or "0") + int(match[2] or match[3] or 0)
+        minutes = 60 * _parse_decimal(match[1] or "0") + int(match[2] or match[3] or 0)
     elif re.fullmatch(_NUMBER, text):
-        number = _number(text)
+        number = _parse_decimal(text)
         if _has_word(title, HOUR_WORDS) or is_taken_as_hours(cell, title):
             minutes = 60 * number
         elif _has_word(title, MINUTE_WORDS) or number >= _PLAIN_MINUTES_MIN:
@@ -47,7 +47,7 @@ def duration_in(cell: str, title: str) -> int:
 def is_taken_as_hours(cell: str, title: str) -> bool:
     """Return whether a cell is a small number for which neither it nor its column's title gives a unit."""
     names_unit = _has_word(title, f"{HOUR_WORDS} {MINUTE_WORDS}")
-    return not names_unit and re.fullmatch(_NUMBER, cell) is not None and _number(cell) <= _PLAIN_HOURS_MAX
+    return not names_unit and re.fullmatch(_NUMBER, cell) is not None and _parse_decimal(cell) <= _PLAIN_HOURS_MAX
 
 
 def has_unit(cell: str) -> bool:
@@ -58,5 +58,5 @@ def _has_word(title: str, words: str) -> bool:
     return not word_set(words).isdisjoint(words_in(title))
 
 
-def _number(text: str) -> float:
+def _parse_decimal(text: str) -> float:
     return float(text.replace(",", "."))

@@ -33,44 +33,44 @@ class Enrollments:
 
     def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
         self._table, self._notes = table, notes
-        self._further = table.extra_indexes(SEATS)
-        self._used = [*table.column_indexes(SEATS)[:1], *self._further]
+        self._extra_columns = table.extra_indexes(SEATS)
+        self._used_columns = [*table.column_indexes(SEATS)[:1], *self._extra_columns]
         words = [set(words_in(column.title)) for column in table.columns]
         counts = [index for index, title in enumerate(words) if title & _NOT_A_LIMIT and not _is_limit(title)]
-        self._counts = [index for index in counts if index in self._used]
-        unused = table.unused_indexes() if self._used else ()
-        self._unused_counts = [index for index in counts if index in unused and words[index] & ENROLLMENT_WORDS]
-        if not self._used and (index := self._likely_column(words)) is not None:
+        self._count_columns = [index for index in counts if index in self._used_columns]
+        unused = table.unused_indexes() if self._used_columns else ()
+        self._unused_count_columns = [index for index in counts if index in unused and words[index] & ENROLLMENT_WORDS]
+        if not self._used_columns and (index := self._likely_column(words)) is not None:
             notes.add("unused_enrollment", table.title(index))
 
-    def largest(self, rows: Sequence[Row], seats: int) -> int:
+    def largest_enrollment(self, rows: Sequence[Row], seats: int) -> int:
         """Return the enrollment of a request whose first enrollment column says `seats`."""
-        for index in self._further:
+        for index in self._extra_columns:
             for row in rows:
-                number = _number(cell := cell_at(row, index))
+                number = _parse_seat_count(cell := cell_at(row, index))
                 if number is None and not is_placeholder(cell):
                     self._notes.add("unread_enrollment", self._table.title(index), rows=[row])
                 elif number is not None and number > seats:
                     seats = number
                     self._notes.add("larger_enrollment", self._table.title(index), rows=[row])
-        for index in self._unused_counts:
-            if _largest(rows, index) > seats:
+        for index in self._unused_count_columns:
+            if _largest_in_column(rows, index) > seats:
                 self._notes.add("larger_unused", self._table.title(index), rows=rows[:1])
         return seats
 
-    def students(self, rows: Sequence[Row]) -> int:
+    def enrolled_count(self, rows: Sequence[Row]) -> int:
         """Return the number of students who are really enrolled, or 0 if the rows give only a limit."""
-        return max((_largest(rows, index) for index in self._counts), default=0)
+        return max((_largest_in_column(rows, index) for index in self._count_columns), default=0)
 
     def is_stated(self, rows: Sequence[Row]) -> bool:
-        return any(_number(cell_at(row, index)) is not None for row in rows for index in self._used)
+        return any(_parse_seat_count(cell_at(row, index)) is not None for row in rows for index in self._used_columns)
 
     def _likely_column(self, words: Sequence[set[str]]) -> int | None:
         """Return the unused column that most resembles an enrollment, by its title or else by its numbers."""
         table, by_numbers = self._table, None
         for index in table.unused_indexes():
             cells = [cell for row in table.rows[:_SAMPLE_ROWS] if not is_placeholder(cell := cell_at(row, index))]
-            numbers = [number for cell in cells if (number := _number(cell)) is not None]
+            numbers = [number for cell in cells if (number := _parse_seat_count(cell)) is not None]
             if 2 * len(numbers) <= len(cells):
                 continue
             if words[index] & _SIZE_WORDS:
@@ -88,12 +88,12 @@ def _is_limit(title_words: set[str]) -> bool:
 
 
 @lru_cache(maxsize=4_096)
-def _number(cell: str) -> int | None:
+def _parse_seat_count(cell: str) -> int | None:
     number = whole_number(cell)
     if number is None and _GROUPED.fullmatch(cell):
         number = int(re.sub(r"\D", "", cell))
     return None if number is None or number > SEATS_MAX else number
 
 
-def _largest(rows: Sequence[Row], index: int) -> int:
-    return max(_number(cell_at(row, index)) or 0 for row in rows)
+def _largest_in_column(rows: Sequence[Row], index: int) -> int:
+    return max(_parse_seat_count(cell_at(row, index)) or 0 for row in rows)

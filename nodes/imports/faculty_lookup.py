@@ -9,7 +9,7 @@ from typing import Final
 
 from es.name_validation import clean_text, is_name
 from nodes.imports.cells import labels_in
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
 _PREFIX: Final = re.compile(
     r"^(?:facultad|faculty|faculdade|fakultat|escuela|school|faculte|facolta|facultat)(?: (?:de|des|of|fur|da|do|di))? "
@@ -31,24 +31,24 @@ class FacultyResolver:
 
     def __init__(self, names: Mapping[int, str]) -> None:
         self.names = names
-        self._numbers = {str(number): number for number in names}
-        self._numbers |= {_normalize(name): number for number, name in names.items()}
+        self._ids_by_name = {str(number): number for number in names}
+        self._ids_by_name |= {_normalize(name): number for number, name in names.items()}
 
-    def number(self, text: str) -> int | None:
+    def find_id(self, text: str) -> int | None:
         """Return the id of the faculty with this name or id, or None if it is unknown."""
-        return self._numbers.get(_normalize(text))
+        return self._ids_by_name.get(_normalize(text))
 
-    def numbers(self, text: str) -> tuple[Sequence[int], Sequence[str]]:
+    def find_ids(self, text: str) -> tuple[Sequence[int], Sequence[str]]:
         """Return the sorted ids of the faculties named in a cell, and the names that are unknown.
 
         Names are separated by commas, semicolons, `|` or line breaks, but may themselves contain commas.
         """
         parts: Sequence[str] = [text]
         for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], labels_in(text)):
-            if all(self.number(part) is not None for part in parts):
+            if all(self.find_id(part) is not None for part in parts):
                 break
-        faculty_ids = {number for part in parts if (number := self.number(part)) is not None}
-        return sorted(faculty_ids), [part for part in parts if self.number(part) is None]
+        faculty_ids = {number for part in parts if (number := self.find_id(part)) is not None}
+        return sorted(faculty_ids), [part for part in parts if self.find_id(part) is None]
 
     def split_unknown(
         self, unknown_names: Mapping[str, int], confirmed_names: Collection[str] = ()
@@ -72,7 +72,7 @@ class FacultyResolver:
                 typos[name] = known_names[closest]
             else:
                 new[key] = name
-        return sorted(new.values(), key=spelling), typos
+        return sorted(new.values(), key=normalize_name), typos
 
 
 def _similarity(name: str, other: str) -> float:
@@ -86,4 +86,4 @@ def _similarity(name: str, other: str) -> float:
 
 
 def _normalize(faculty: str) -> str:
-    return _PREFIX.sub("", spelling(clean_text(faculty)))
+    return _PREFIX.sub("", normalize_name(clean_text(faculty)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, shortened
+from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, truncate_for_message
 from nodes.imports.files.tables import read_source
 from nodes.imports.table_detection import first_full_row, has_values, select_tables
 
@@ -37,7 +37,7 @@ def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Se
     start = first_full_row(tables[0].rows) if header is None else header.row_index
     sample = tables[0].rows[start : start + _SAMPLE_ROWS]
     width = min(max(len(row.cells) for row in sample), COLUMNS_MAX)
-    rows = [[shortened(cell_at(row, index)) for index in range(width)] for row in sample[: _SHOWN_ROWS + 1]]
+    rows = [[truncate_for_message(cell_at(row, index)) for index in range(width)] for row in sample[: _SHOWN_ROWS + 1]]
     titles = [""] * width if header is None and has_values(rows[0]) else rows.pop(0)
     names, selected_sheets = (
         [table.sheet for table in group if table.sheet is not None] for group in (source.tables, tables)

@@ -17,8 +17,8 @@ from typing import Final
 
 from es.name_validation import fold_for_search
 from nodes.imports.cells import detect_conversion, is_placeholder, means_no, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import is_serial, split_time
+from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
+from nodes.imports.date_parser import is_serial_date, split_time
 from nodes.imports.durations import duration_in, is_taken_as_hours
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
@@ -35,9 +35,9 @@ from nodes.imports.time_parser import (
     EARLIEST,
     LONGEST,
     MeetingTimeParser,
+    are_mostly_start_times,
     mentions_time,
-    mostly_starts,
-    start_in,
+    parse_lone_start,
     starts_with_time,
 )
 from nodes.imports.weekdays import SUNDAY, TimeParseError
@@ -47,11 +47,11 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     Hours,
     Weeks,
-    by_times,
-    clock,
+    format_time_of_day,
     meetings,
-    runs,
-    week_set,
+    week_mask,
+    week_ranges,
+    weekdays_by_time,
 )
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -82,25 +82,33 @@ class RowTimesParser:
         calendar: TermCalendar | None = None,
     ) -> None:
         columns = table.columns
-        self._table, self._duration, self._has_first_day = table, duration, first_day is not None
-        self._days, self._times = table.column_indexes(DAYS), _time_columns(table)
-        self._durations = table.extra_indexes(DURATION)[:1]
-        self._weekdays = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
-        self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
-        self._names = [column.title or column.field for column in columns]
+        self._table, self._default_duration, self._has_first_day = table, duration, first_day is not None
+        self._day_columns, self._time_columns = table.column_indexes(DAYS), _time_columns(table)
+        self._duration_columns = table.extra_indexes(DURATION)[:1]
+        self._weekday_columns = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
+        self._weekday_titles = {index: columns[index].title or word for index, word in self._weekday_columns.items()}
+        self._column_titles = [column.title or column.field for column in columns]
         self._dates = RowDates(table, first_day, calendar)
         self._needs_first_day = first_day is None and self._dates.lists_single_meetings()
         self.lacks_ends = False
 
-        self.indexes = [*self._days, *chain(*self._times), *self._weekdays, *self._durations, *self._dates.indexes]
-        self._text = by_cells(self.indexes, lambda row: self._meeting_text(row, self._weekdays))
-        self._result = by_cells(self.indexes, self._hours_or_error)
-        self.typed = by_cells(self.indexes, self._typed)
-        self.has_only_noon = by_cells(self.indexes, self._has_only_noon)
-        self.unreadable_time = by_cells(self.indexes, self._unreadable_time)
-        texts = dict.fromkeys(map(self._text, table.rows))
-        self._time_parser = MeetingTimeParser(texts, self._names)
-        self._read = cache(self._time_parser.read)
+        self.indexes = [
+            *self._day_columns,
+            *chain(*self._time_columns),
+            *self._weekday_columns,
+            *self._duration_columns,
+            *self._dates.indexes,
+        ]
+        self._cached_meeting_text = cache_by_cells(
+            self.indexes, lambda row: self._meeting_text(row, self._weekday_columns)
+        )
+        self._cached_hours_or_error = cache_by_cells(self.indexes, self._hours_or_error)
+        self.typed = cache_by_cells(self.indexes, self._original_text)
+        self.has_only_noon = cache_by_cells(self.indexes, self._has_only_noon)
+        self.unreadable_time = cache_by_cells(self.indexes, self._unreadable_time)
+        texts = dict.fromkeys(map(self._cached_meeting_text, table.rows))
+        self._time_parser = MeetingTimeParser(texts, self._column_titles)
+        self._parse_times = cache(self._time_parser.read)
         self.has_hours = any(map(mentions_time, texts))
 
     @property
@@ -113,15 +121,17 @@ class RowTimesParser:
         if not self._table.may_be_damaged(row):
             return ()
         errors = []
-        for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
+        for index in (*self._day_columns, *chain.from_iterable(self._time_columns), *self._weekday_columns):
             cell_mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
             if cell_mark in ("date", "formula") and not split_time(cell_at(row, index))[1]:
-                errors.append(Diagnostic(cell_mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
+                errors.append(
+                    Diagnostic(cell_mark, (self._column_titles[index], cell_at(row, index)), (row.line,), row.sheet)
+                )
         return errors
 
     def hours(self, row: Row) -> Hours:
         """Return a row's meeting times, or raise `TimeParseError`."""
-        result = self._result(row)
+        result = self._cached_hours_or_error(row)
         if isinstance(result, TimeParseError):
             raise result.with_traceback(None)
         if self._dates.indexes and (row.sheet, row.line) in self._undated_rows[0]:
@@ -132,12 +142,12 @@ class RowTimesParser:
         """Return a row's distinct dates, or raise `TimeParseError`. Dates are ignored without the term's first day."""
         return list(self._dates.dates(row)) if self.has_dates else ()
 
-    def remarks(self) -> Iterator[Diagnostic]:
+    def import_notes(self) -> Iterator[Diagnostic]:
         """Yield notes on dates that are not used, and on valid meetings that may not be what their rows mean."""
         for index in () if self._has_first_day else self._dates.indexes:
             if self._table.distinct_cells(index):
                 yield Diagnostic("dates", (self._table.title(index),))
-        codes = by_cells(self.indexes, lambda row: list(self._oddities(row)))
+        codes = cache_by_cells(self.indexes, lambda row: list(self._warning_codes(row)))
         weekly_rows = self._undated_rows[1] if self._dates.indexes else ()
         for row in self._table.rows:
             for code in codes(row):
@@ -145,16 +155,16 @@ class RowTimesParser:
             if weekly_rows and (row.sheet, row.line) in weekly_rows:
                 yield Diagnostic("weekly_row", (), (row.line,), row.sheet)
 
-    def _oddities(self, row: Row) -> Iterator[str]:
-        hours = self._result(row)
+    def _warning_codes(self, row: Row) -> Iterator[str]:
+        hours = self._cached_hours_or_error(row)
         if isinstance(hours, TimeParseError):
             return
-        times = by_times(hours)
+        times = weekdays_by_time(hours)
         if any(start * SLOT_MINUTES < EARLIEST for start, _ in times):
             yield "early_meeting"
         if any((end - start) * SLOT_MINUTES > LONGEST for start, end in times):
             yield "long_meeting"
-        if any(is_taken_as_hours(cell_at(row, index), self._names[index]) for index in self._durations):
+        if any(is_taken_as_hours(cell_at(row, index), self._column_titles[index]) for index in self._duration_columns):
             yield "duration_in_hours"
         with suppress(TimeParseError):
             dates = self.dates(row)
@@ -173,8 +183,8 @@ class RowTimesParser:
         same_day, other_day = set[_Position](), set[_Position]()
         previous_date, dated_count, weeks = None, 0, self._table.column_indexes(WEEKS)
         are_dates_needed = self._has_first_day or self._needs_first_day
-        for row in self._table.rows if are_dates_needed and self._dates.has_one_per_row else ():
-            hours = self._result(row)
+        for row in self._table.rows if are_dates_needed and self._dates.has_date_per_row else ():
+            hours = self._cached_hours_or_error(row)
             if self._dates.cells(row):
                 previous_date, dated_count = self._dates.single_date(row), dated_count + 1
             elif not isinstance(hours, TimeParseError) and not any(cell_at(row, index) for index in weeks):
@@ -189,18 +199,18 @@ class RowTimesParser:
         return set(), undated_rows if dated_count >= len(undated_rows) else set()
 
     def _hours_or_error(self, row: Row) -> Hours | TimeParseError:
-        text = self._text(row)
+        text = self._cached_meeting_text(row)
         try:
-            for cell in filter(is_serial, (cell_at(row, index) for index in chain(*self._times))):
+            for cell in filter(is_serial_date, (cell_at(row, index) for index in chain(*self._time_columns))):
                 raise TimeParseError("serial", cell)
-            if any(start_in(time) is not None for time in self._times_in(row, self._weekdays)):
-                self._minutes(row)  # reports an invalid duration
+            if any(parse_lone_start(time) is not None for time in self._times_in(row, self._weekday_columns)):
+                self._duration_minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
             if starts_with_time(text):
-                hours = self._read(text, self._weekday_of_date(row))
+                hours = self._parse_times(text, self._weekday_of_date(row))
             else:
                 hours = self._hours_on_named_days(row)
-            if self._needs_first_day and self._dates.is_single(row):
+            if self._needs_first_day and self._dates.is_single_day(row):
                 raise TimeParseError("needs_first_day")
         except TimeParseError as error:
             return error
@@ -208,12 +218,12 @@ class RowTimesParser:
 
     def _hours_on_named_days(self, row: Row) -> Hours:
         """Return the meeting times of a row that names its days, perhaps twice: as in `Martes` and `Ma 19-20`."""
-        days = [cell for index in self._days if not is_placeholder(cell := cell_at(row, index))]
-        days += [day for index, day in self._weekdays.items() if not means_no(cell_at(row, index))]
-        times = ", ".join(filter(None, self._times_in(row, dict.fromkeys(self._weekdays, "")))).strip()
+        days = [cell for index in self._day_columns if not is_placeholder(cell := cell_at(row, index))]
+        days += [day for index, day in self._weekday_columns.items() if not means_no(cell_at(row, index))]
+        times = ", ".join(filter(None, self._times_in(row, dict.fromkeys(self._weekday_columns, "")))).strip()
         if not days or not self._time_parser.starts_with_days(times):
-            return self._read(self._text(row))
-        hours = self._read(times)
+            return self._parse_times(self._cached_meeting_text(row))
+        hours = self._parse_times(times)
         named_days = {day for text in days for day in self._time_parser.days_in(text)}
         if named_days != weekdays_of(hours):
             raise TimeParseError("other_days", " ".join(days), times)
@@ -221,16 +231,16 @@ class RowTimesParser:
 
     def _has_only_noon(self, row: Row) -> bool:
         """Return whether a row's only time is the word `noon`."""
-        cells = " ".join(cell_at(row, index) for index in (*chain(*self._times), *self._weekdays))
+        cells = " ".join(cell_at(row, index) for index in (*chain(*self._time_columns), *self._weekday_columns))
         return mentions_time(cells) and not any(map(str.isdigit, cells))
 
     def _unreadable_time(self, row: Row) -> str:
         """Return the text of a cell that should hold a time, but has neither one nor a remark such as `TBA`."""
         # Beside a column of times, the columns of weekdays hold marks.
-        for index in chain(*self._times) if self._times else self._weekdays:
+        for index in chain(*self._time_columns) if self._time_columns else self._weekday_columns:
             cell = cell_at(row, index)
-            is_mark = not self._times and len(cell) <= _MARK_CHARS_MAX
-            is_repeated_header = cell == self._names[index]
+            is_mark = not self._time_columns and len(cell) <= _MARK_CHARS_MAX
+            is_repeated_header = cell == self._column_titles[index]
             if not (mentions_time(cell) or means_no_time(cell) or is_mark or is_repeated_header):
                 return cell
         return ""
@@ -244,17 +254,17 @@ class RowTimesParser:
         dates = self._dates.dates(row)
         if len(dates) > 1:
             raise TimeParseError("dates_without_day")
-        if not dates and self._dates.has_one_per_row:
+        if not dates and self._dates.has_date_per_row:
             raise TimeParseError("missing_date")
         return tuple(day.weekday() for day in dates)
 
-    def _typed(self, row: Row) -> str:
+    def _original_text(self, row: Row) -> str:
         """Return the original text of a row's meeting times, or an empty string if it has none."""
-        text = self._meeting_text(row, self._titles)
+        text = self._meeting_text(row, self._weekday_titles)
         return text if mentions_time(text) else ""
 
     def _meeting_text(self, row: Row, weekdays: Mapping[int, str]) -> str:
-        days = [cell_at(row, index) for index in self._days]
+        days = [cell_at(row, index) for index in self._day_columns]
         marked_days = [
             day
             for index, day in weekdays.items()
@@ -268,7 +278,7 @@ class RowTimesParser:
     def _times_in(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
         """Return the text of each of a row's time ranges."""
         times = []
-        for indexes in self._times:
+        for indexes in self._time_columns:
             cells = [_time_in(row, index) for index in indexes]
             if len(cells) > 1 and cells[1]:
                 times.append(f"{cells[0]}-{cells[1]}" if cells[0] or mentions_time(cells[1]) else cells[1])
@@ -281,18 +291,18 @@ class RowTimesParser:
 
     def _with_end(self, text: str, row: Row) -> str:
         """Add the end to a start that has none, if the meeting's duration is known."""
-        if (start := start_in(text)) is not None:
+        if (start := parse_lone_start(text)) is not None:
             self.lacks_ends = True
             with suppress(TimeParseError):
-                if minutes := self._minutes(row):
-                    return f"{text}-{clock(start + minutes)}"
+                if minutes := self._duration_minutes(row):
+                    return f"{text}-{format_time_of_day(start + minutes)}"
         return text
 
-    def _minutes(self, row: Row) -> int | None:
-        for index in self._durations:
+    def _duration_minutes(self, row: Row) -> int | None:
+        for index in self._duration_columns:
             if not is_placeholder(cell := cell_at(row, index)):
-                return duration_in(cell, self._names[index])
-        return self._duration
+                return duration_in(cell, self._column_titles[index])
+        return self._default_duration
 
 
 def weekdays_of(hours: Hours) -> set[int]:
@@ -302,18 +312,18 @@ def weekdays_of(hours: Hours) -> set[int]:
 def _time_columns(table: DetectedTable) -> Sequence[tuple[int, ...]]:
     """Return the columns of each time range: one for the whole range or for a start alone, or a start and an end."""
     ranges, starts, ends = (table.column_indexes(field) for field in (HOURS, FROM, UNTIL))
-    if len(ranges) == len(ends) == 1 and not starts and _holds_starts(table, ranges[0]):
+    if len(ranges) == len(ends) == 1 and not starts and _has_start_times(table, ranges[0]):
         return [(ranges[0], ends[0])]  # titled `Time` and `End`
     if ranges:
         return [(index,) for index in ranges]
     if ends:
         return list(zip(starts, ends, strict=False))
-    return [(index,) for index in starts if _holds_starts(table, index)]
+    return [(index,) for index in starts if _has_start_times(table, index)]
 
 
-def _holds_starts(table: DetectedTable, index: int) -> bool:
+def _has_start_times(table: DetectedTable, index: int) -> bool:
     cells = table.distinct_cells(index)
-    return mostly_starts([split_time(cell)[1] or cell for cell in cells]) or any(map(is_serial, cells))
+    return are_mostly_start_times([split_time(cell)[1] or cell for cell in cells]) or any(map(is_serial_date, cells))
 
 
 def _time_in(row: Row, index: int) -> str:
@@ -347,8 +357,8 @@ class RowWeeksParser:
         self._columns, self._calendar = table.column_indexes(WEEKS), calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
         self._dates = RowDates(table, first_day, calendar) if first_day else None
-        self.weeks = by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
-        self._start = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
+        self.weeks = cache_by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
+        self._week_one_ordinal = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
 
     def _weeks(self, row: Row) -> Weeks:
         """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
@@ -360,10 +370,10 @@ class RowWeeksParser:
             first, last = min(dates), max(dates)
             if self._calendar and (last < self._calendar.first or first > self._calendar.last):
                 raise TimeParseError("not_in_term", dates[first])
-            weeks |= week_set(range(self._week(first, dates[first]), self._week(last, dates[last]) + 1))
+            weeks |= week_mask(range(self._week_number(first, dates[first]), self._week_number(last, dates[last]) + 1))
             if first != last and self._class_weeks and not self._class_weeks & ~weeks:
                 return 0
-        if len(runs(weeks)) > WEEK_TEXTS_MAX:
+        if len(week_ranges(weeks)) > WEEK_TEXTS_MAX:
             raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
         return weeks
 
@@ -373,14 +383,14 @@ class RowWeeksParser:
         if self._dates is None or not dates:
             return None, None
         first, last = min(dates), max(dates)
-        spanned_weeks = week_set(range(self._week(first, ""), self._week(last, "") + 1))
+        spanned_weeks = week_mask(range(self._week_number(first, ""), self._week_number(last, "") + 1))
         # A lone date beside several weekdays names their week.
         names_week = len(self._dates.cells(row)) == 1 and hours[0] // SLOTS_A_DAY != hours[-2] // SLOTS_A_DAY
         return (None, None) if names_week or self.weeks(row) & ~spanned_weeks else (first, last)
 
-    def _week(self, day: date, cell: str) -> int:
+    def _week_number(self, day: date, cell: str) -> int:
         """Return the number of the term week that contains a date, or raise `TimeParseError`."""
-        number = 1 + (day.toordinal() - self._start) // _DAYS_A_WEEK
+        number = 1 + (day.toordinal() - self._week_one_ordinal) // _DAYS_A_WEEK
         if not 1 <= number <= WEEKS_MAX:
             raise TimeParseError("not_in_term", cell)
         return number
@@ -396,4 +406,4 @@ def _weeks_in(cell: str) -> Weeks:
         if not span or not 1 <= span[0] <= span[-1] <= WEEKS_MAX:
             raise TimeParseError("no_weeks", cell)
         numbers += span
-    return week_set(numbers)
+    return week_mask(numbers)

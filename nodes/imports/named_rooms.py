@@ -10,7 +10,7 @@ from nodes.imports.columns import cell_at
 from nodes.imports.files.tables import Row
 from nodes.imports.rooms import NO_BUILDING, name_in_building
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
 
 class RoomFinder:
@@ -20,12 +20,12 @@ class RoomFinder:
         rooms = catalog.rooms if catalog else ()
         names = [(name_in_building(room.building, room.id), room) for room in rooms]
         names += [(room.id, room) for room in rooms]
-        self._by_spelling = {spelling(name): room for name, room in names}
-        self._by_words: dict[tuple[str, ...], Room | None] = {}
+        self._rooms_by_spelling = {normalize_name(name): room for name, room in names}
+        self._rooms_by_words: dict[tuple[str, ...], Room | None] = {}
         for name, room in names:
-            if self._by_words.setdefault(words := tuple(words_in(name)), room) != room:
-                self._by_words[words] = None  # `1.10` and `1-10` are different rooms
-        self._buildings = {spelling(room.building) for room in rooms}
+            if self._rooms_by_words.setdefault(words := tuple(words_in(name)), room) != room:
+                self._rooms_by_words[words] = None  # `1.10` and `1-10` are different rooms
+        self._buildings = {normalize_name(room.building) for room in rooms}
         self.rooms_in = cache(self._rooms_in)
 
     def room_ids(self, rows: Sequence[Row], rooms: Sequence[int], buildings: Sequence[int]) -> tuple[str, ...]:
@@ -40,24 +40,24 @@ class RoomFinder:
     def _rooms_in(self, cell: str, buildings: tuple[str, ...] = ()) -> Sequence[Room]:
         """Return the room that a cell names or, if it is a list, those of its rooms that the term has."""
         named_buildings = [building for building in buildings if not is_placeholder(building)]
-        if room := self._room(cell, named_buildings):
+        if room := self._find_room(cell, named_buildings):
             return [room]
-        return [room for name in labels_in(cell) if (room := self._room(name, named_buildings))]
+        return [room for name in labels_in(cell) if (room := self._find_room(name, named_buildings))]
 
-    def _room(self, name: str, buildings: Sequence[str]) -> Room | None:
+    def _find_room(self, name: str, buildings: Sequence[str]) -> Room | None:
         if is_placeholder(name):
             return None
         for building in buildings:
-            if room := self._exactly(name_in_building(building, name)):
+            if room := self._find_exact(name_in_building(building, name)):
                 return room
-        room = self._exactly(name)
+        room = self._find_exact(name)
         # Room 101 of a building that the term lacks is not the term's room 101.
         if room and buildings and name[0].isdigit() and room.building != NO_BUILDING:
             return None
         return room
 
     def has_building(self, name: str) -> bool:
-        return spelling(name) in self._buildings
+        return normalize_name(name) in self._buildings
 
-    def _exactly(self, name: str) -> Room | None:
-        return self._by_spelling.get(spelling(name)) or self._by_words.get(tuple(words_in(name)))
+    def _find_exact(self, name: str) -> Room | None:
+        return self._rooms_by_spelling.get(normalize_name(name)) or self._rooms_by_words.get(tuple(words_in(name)))

@@ -11,11 +11,11 @@ from nodes.imports.columns import BUILDING, ROOM, cell_at
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.meeting_rows import RowTimesParser
-from nodes.imports.sections import ImportedSection, are_similar_weeks, names_room, values_without_times
+from nodes.imports.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
 from nodes.imports.table_detection import DetectedTable
-from projections.rooms.domain.meeting_times import Hours, are_hours, do_meet, meetings, sorted_hours
+from projections.rooms.domain.meeting_times import Hours, are_valid_hours, hours_overlap, meetings, sorted_hours
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_dates import is_short_event
 
 
 def merge_overlaps(
@@ -31,35 +31,35 @@ def merge_overlaps(
     for section in sections:
         has_name = (section.parsed.fit or ANY).group or section.crn
         earlier_positions = positions.setdefault(values_without_times(section), []) if has_name else []
-        overlapping = [position for position in earlier_positions if _overlap(result[position], section)]
+        overlapping = [position for position in earlier_positions if _sections_overlap(result[position], section)]
         for position in overlapping:
-            if places.are_same(result[position], section) and (merged := _merge(result[position], section)):
+            if places.have_same_room(result[position], section) and (merged := _merge(result[position], section)):
                 result[position] = merged
-                merged_rows.append(section.row)
-                notes.add("merged_overlap", rows=[section.row])
+                merged_rows.append(section.first_row)
+                notes.add("merged_overlap", rows=[section.first_row])
                 break
         else:
-            if not all(places.are_different(result[position], section) for position in overlapping):
-                notes.add("parallel_rows", rows=[section.row])
+            if not all(places.have_different_rooms(result[position], section) for position in overlapping):
+                notes.add("parallel_rows", rows=[section.first_row])
             earlier_positions.append(len(result))
             result.append(section)
     return result, merged_rows
 
 
-def _overlap(first: ImportedSection, second: ImportedSection) -> bool:
+def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
     one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
     if one.weeks and other.weeks:
         share_weeks = bool(one.weeks & other.weeks)
     else:  # an exam may take place at the hours of its class, after the last week of classes
-        share_weeks = not is_event(one) and not is_event(other)
-    return share_weeks and do_meet(one.hours, other.hours)
+        share_weeks = not is_short_event(one) and not is_short_event(other)
+    return share_weeks and hours_overlap(one.hours, other.hours)
 
 
 def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection | None:
     """Return one section with the meetings of both, or None if one request cannot hold them."""
     one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
     hours = _union(one.hours, other.hours)
-    if not are_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
+    if not are_valid_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
         return None
     parsed_row = first.parsed._replace(fit=one._replace(hours=hours, weeks=one.weeks | other.weeks))
     return first._replace(rows=first.rows + second.rows, parsed=parsed_row, typed=f"{first.typed}; {second.typed}")
@@ -81,37 +81,37 @@ class _RowPlaces:
 
     def __init__(self, table: DetectedTable, times_parser: RowTimesParser) -> None:
         self._times_parser = times_parser
-        self._rooms = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
-        self._buildings = sorted({*table.extra_indexes(BUILDING), *building_columns(table)})
-        self._descriptions = descriptive_columns(table)
+        self._room_columns = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
+        self._building_columns = sorted({*table.extra_indexes(BUILDING), *building_columns(table)})
+        self._descriptive_columns = descriptive_columns(table)
 
-    def are_same(self, first: ImportedSection, second: ImportedSection) -> bool:
+    def have_same_room(self, first: ImportedSection, second: ImportedSection) -> bool:
         """Return whether the rows name the same room or, if they name none, agree in all cells but their times."""
         for one, other in self._overlapping_rows(first, second):
-            room = self._room(one)
-            if room != self._room(other):
+            room = self._room_key(one)
+            if room != self._room_key(other):
                 return False
-            if not room and any(cell_at(one, index) != cell_at(other, index) for index in self._descriptions):
+            if not room and any(cell_at(one, index) != cell_at(other, index) for index in self._descriptive_columns):
                 return False
         return True
 
-    def are_different(self, first: ImportedSection, second: ImportedSection) -> bool:
+    def have_different_rooms(self, first: ImportedSection, second: ImportedSection) -> bool:
         """Return whether the rows name different rooms."""
-        pairs = ((self._room(one), self._room(other)) for one, other in self._overlapping_rows(first, second))
+        pairs = ((self._room_key(one), self._room_key(other)) for one, other in self._overlapping_rows(first, second))
         return all(one and other and one != other for one, other in pairs)
 
     def _overlapping_rows(self, first: ImportedSection, second: ImportedSection) -> Iterator[tuple[Row, Row]]:
         for one in self._distinct_rows(first):
             for other in self._distinct_rows(second):
-                if do_meet(self._times_parser.hours(one), self._times_parser.hours(other)):
+                if hours_overlap(self._times_parser.hours(one), self._times_parser.hours(other)):
                     yield one, other
 
     def _distinct_rows(self, section: ImportedSection) -> list[Row]:
         """Return one row for each combination of times and room, because a list may have a row for every date."""
-        return list({(self._times_parser.hours(row), self._room(row)): row for row in section.rows}.values())
+        return list({(self._times_parser.hours(row), self._room_key(row)): row for row in section.rows}.values())
 
-    def _room(self, row: Row) -> str:
-        names = [cell for index in self._rooms if names_room(cell := cell_at(row, index))]
+    def _room_key(self, row: Row) -> str:
+        names = [cell for index in self._room_columns if is_room_name(cell := cell_at(row, index))]
         if not names:
             return ""
-        return "".join(words_in(" ".join((*names, *(cell_at(row, index) for index in self._buildings)))))
+        return "".join(words_in(" ".join((*names, *(cell_at(row, index) for index in self._building_columns)))))

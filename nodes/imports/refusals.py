@@ -20,7 +20,7 @@ from nodes.imports.columns import (
     field_for_title,
     header_of,
 )
-from nodes.imports.date_columns import holds_dates, holds_dates_with_times, with_date_columns
+from nodes.imports.date_columns import are_mostly_dates, are_mostly_datetimes, with_date_columns
 from nodes.imports.date_parser import split_time
 from nodes.imports.durations import has_unit
 from nodes.imports.extra_columns import extra_field_for_title
@@ -31,7 +31,7 @@ from nodes.imports.request_import import RequestImport
 from nodes.imports.request_rows import DATES, DURATION, GROUP, PROGRAM, ROW_ID, SECTIONS, TITLE, WEEKDAYS
 from nodes.imports.row_dates import RowDates
 from nodes.imports.table_detection import find_table, first_full_row, has_values, select_tables
-from nodes.imports.time_parser import are_days, is_time, mostly_starts, mostly_times
+from nodes.imports.time_parser import are_days, are_mostly_start_times, are_mostly_times, is_time
 
 _SAMPLE_ROWS: Final = 200
 _GRID_COLUMNS_MIN: Final = 3
@@ -40,7 +40,9 @@ _TIME_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, *WEEKDAYS)
 _Read = Callable[[DecodedFile, ListOptions], RequestImport]
 
 
-def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOptions, read: _Read) -> InvalidImportFile:
+def diagnose_refusal(
+    error: InvalidImportFile, source: DecodedFile, options: ListOptions, read: _Read
+) -> InvalidImportFile:
     """Return the error for a refused file, after reading its first rows with the columns that it would suggest."""
     if error.columns is None:
         return error
@@ -52,16 +54,16 @@ def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOption
     table = table._replace(rows=table.rows[:_SAMPLE_ROWS])
     header = header_of(table, SECTIONS)
     start = first_full_row(table.rows) if header is None else header.row_index
-    titles, columns = _split(table.rows[start:])
+    titles, columns = _titles_and_columns(table.rows[start:])
     if _is_grid(titles, columns):
         error.diagnostic, error.columns = Diagnostic("grid", sheet=error.diagnostic.sheet), None
         return error
     fields = error.columns.split(",")
     has_titles = header is not None or not has_values(titles)
-    meanings = [_meanings_of(title) if has_titles else set() for title in titles]
+    meanings = [_fields_named_by(title) if has_titles else set() for title in titles]
     if error.diagnostic.code == "no_header":
-        fields = list(map(_unless_contradicted, fields, meanings))
-    fields = _completed(fields, titles, columns, meanings)
+        fields = list(map(_field_unless_contradicted, fields, meanings))
+    fields = _with_guessed_fields(fields, titles, columns, meanings)
     if error.diagnostic.code == "no_end" and ",".join(fields) == error.columns:
         return error  # no other column has the end
     error.columns = ",".join(fields)
@@ -71,7 +73,9 @@ def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOption
         candidates = [fields]
     for candidate in candidates:
         trial_options = replace(options, columns=",".join(candidate), sheets=())
-        outcome = _try(DecodedFile([table]), trial_options, read, may_add_faculties=candidate is candidates[-1])
+        outcome = _find_working_options(
+            DecodedFile([table]), trial_options, read, may_add_faculties=candidate is candidates[-1]
+        )
         if not isinstance(outcome, Diagnostic):
             error.columns, error.required_options, error.further_problem = ",".join(candidate), outcome, None
             break
@@ -80,7 +84,7 @@ def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOption
     return error
 
 
-def _split(rows: Sequence[Row]) -> tuple[Sequence[str], Sequence[Sequence[str]]]:
+def _titles_and_columns(rows: Sequence[Row]) -> tuple[Sequence[str], Sequence[Sequence[str]]]:
     """Return the cells of the first row, and the filled cells of each column below it."""
     indexes = range(max(len(row.cells) for row in rows))
     columns = [
@@ -95,16 +99,16 @@ def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
         return False
     headings = [
         title for title, cells in zip(titles[1:], columns[1:], strict=True)
-        if title and cells and not mostly_times(cells) and any(len(cell) > 3 for cell in cells)
+        if title and cells and not are_mostly_times(cells) and any(len(cell) > 3 for cell in cells)
     ]  # fmt: skip
-    days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or holds_dates([title])]
-    times = [title for title in headings if mostly_times([title])]
-    lists_times = not titles[0] or mostly_times(columns[0]) or are_days(columns[0])
+    days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or are_mostly_dates([title])]
+    times = [title for title in headings if are_mostly_times([title])]
+    lists_times = not titles[0] or are_mostly_times(columns[0]) or are_days(columns[0])
     rooms = [title for title in headings if lists_times and any(map(str.isdigit, title))]
     return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
 
 
-def _meanings_of(title: str) -> set[str]:
+def _fields_named_by(title: str) -> set[str]:
     """Return the fields that a title or one of its words names. The set is empty if no word is known."""
     texts = [title, *words_in(title)]
     meanings = {field_for_title(text, SECTIONS) or IGNORED for text in texts} - {IGNORED}
@@ -121,12 +125,12 @@ def _meanings_of(title: str) -> set[str]:
     return meanings | extra_fields
 
 
-def _unless_contradicted(field: str, meanings: Collection[str]) -> str:
+def _field_unless_contradicted(field: str, meanings: Collection[str]) -> str:
     """Return a field that was guessed from a column's cells, or `IGNORED` if its title means something else."""
     return field if not meanings or field in meanings else IGNORED
 
 
-def _completed(
+def _with_guessed_fields(
     fields: Sequence[str], titles: Sequence[str], columns: Sequence[Sequence[str]], meanings: Sequence[set[str]]
 ) -> list[str]:
     """Return the fields with the dates, times and course names that the cells of other columns appear to hold."""
@@ -135,13 +139,15 @@ def _completed(
         if not cells or fields[index] in _TIME_FIELDS:
             continue
         titled_field = field_for_title(title, SECTIONS)
-        if holds_dates(set(cells)) and (titled_field == DATES or holds_dates_with_times(cells) or DATES not in fields):
+        if are_mostly_dates(set(cells)) and (
+            titled_field == DATES or are_mostly_datetimes(cells) or DATES not in fields
+        ):
             guess: str | None = DATES
         elif fields[index] == IGNORED or not (titled_field or extra_field_for_title(title)):
             guess = _time_field(title, cells, fields)
         else:
             continue
-        if guess is not None and _unless_contradicted(guess, meanings[index]) == guess:
+        if guess is not None and _field_unless_contradicted(guess, meanings[index]) == guess:
             fields[index] = guess
     if PROGRAM not in fields and (program_index := _guess_program_column(fields, columns, meanings)) is not None:
         fields[program_index] = PROGRAM
@@ -168,7 +174,7 @@ def _time_field(title: str, cells: Sequence[str], fields: Sequence[str]) -> str 
     if whole_number(cells[0]) is None and are_days(cells):
         return None if DAYS in fields else DAYS
     times = [split_time(cell)[1] or cell for cell in cells]
-    if not mostly_times(times) and not mostly_starts(times):
+    if not are_mostly_times(times) and not are_mostly_start_times(times):
         return None
     if titled_field in _TIME_FIELDS:
         return titled_field
@@ -181,7 +187,9 @@ def _are_names(cells: Sequence[str]) -> bool:
     return 2 * sum(any(map(str.isalpha, cell)) for cell in cells) > len(cells)
 
 
-def _try(source: DecodedFile, options: ListOptions, read: _Read, *, may_add_faculties: bool) -> list[str] | Diagnostic:
+def _find_working_options(
+    source: DecodedFile, options: ListOptions, read: _Read, *, may_add_faculties: bool
+) -> list[str] | Diagnostic:
     """Read a file. Return the further options with which most of its rows are valid, or the reason why they are not."""
     required_options: list[str] = []
     while True:
@@ -197,7 +205,7 @@ def _try(source: DecodedFile, options: ListOptions, read: _Read, *, may_add_facu
             )
         except InvalidImportFile as error:
             reason = error.diagnostic
-        remedies = _remedies(
+        remedies = _suggested_options(
             reason, options, unknown_faculties if may_add_faculties else {}, _first_date(source, options)
         )
         remedy = next((remedy for remedy in remedies if remedy[0] not in required_options), None)
@@ -214,7 +222,7 @@ def _first_date(source: DecodedFile, options: ListOptions) -> date | None:
     return None
 
 
-def _remedies(
+def _suggested_options(
     reason: Diagnostic, options: ListOptions, unknown_faculties: Mapping[str, int], first_date: date | None
 ) -> Iterator[tuple[str, ListOptions]]:
     """Yield the command-line options that may remove an obstacle, each with options that simulate it."""

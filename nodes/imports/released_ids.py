@@ -16,7 +16,7 @@ from nodes.imports.sections import ImportedSection
 from nodes.imports.table_detection import DetectedTable
 
 
-def rows_as_released(
+def rows_of_older_releases(
     table: DetectedTable,
     used_rows: Sequence[Row],
     merged_rows: Sequence[Row],
@@ -36,7 +36,7 @@ def rows_as_released(
     return [row for row in released_rows if row_parser.program(row) in courses] if courses else ()
 
 
-def with_released_ids(
+def with_older_release_ids(
     sections: Sequence[ImportedSection], released_sections: Sequence[ImportedSection], builder: RequestBuilder
 ) -> Sequence[ImportedSection]:
     """Give each section the id of a released section with which it shares a row, preferably an equal one."""

@@ -28,11 +28,11 @@ class RequestBuilder:
     def __init__(
         self, table: DetectedTable, term: str, rooms: RoomFinder, notes: Diagnostics, *, has_dates: bool
     ) -> None:
-        self._table, self._rooms = table, rooms
+        self._table, self._room_finder = table, rooms
         self.ids = TransactionIds(term)
         self.enrollments = Enrollments(table, notes)
         self._unreported_enrollments = Enrollments(table, Diagnostics())
-        self._details = DetailsReader(table, notes)
+        self._details_reader = DetailsReader(table, notes)
         self._id_columns = [*table.column_indexes(CRN), *table.extra_indexes(ROW_ID)]
         self._room_columns = table.extra_indexes(ROOM)
         # A column such as `Location` that names none of the term's buildings holds campuses.
@@ -42,40 +42,42 @@ class RequestBuilder:
             or not is_place_title(table.columns[index].title)
         ]  # fmt: skip
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
-        stated |= {f"details.{name}" for name in self._details.names}
+        stated |= {f"details.{name}" for name in self._details_reader.names}
         if cross_listing_columns(table):
             stated.add("cross_listing")
-        self._stated = frozenset(stated | {"dates"} if has_dates else stated)
-        self._stated_with_seats = self._stated | {"seats"}
+        self._stated_fields = frozenset(stated | {"dates"} if has_dates else stated)
+        self._stated_fields_with_seats = self._stated_fields | {"seats"}
 
     def next_id(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> str:
         """Return the transaction id for some rows. Each call for equal rows returns another id."""
         requirements = parsed_row.fit or ANY
         # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
         if requirements.hours:
-            seats = self._unreported_enrollments.largest(rows, requirements.seats)
+            seats = self._unreported_enrollments.largest_enrollment(rows, requirements.seats)
             if seats != requirements.seats:
                 parsed_row = parsed_row._replace(fit=requirements._replace(seats=seats))
         return self.ids.id_of(parsed_row)
 
     def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow, transaction_id: str) -> ImportedRequest:
         requirements = parsed_row.fit or ANY
-        seats = self.enrollments.largest(rows, requirements.seats)
+        seats = self.enrollments.largest_enrollment(rows, requirements.seats)
         if seats != requirements.seats:
             requirements = requirements._replace(seats=seats)
-        if details := self._details.read(rows):
+        if details := self._details_reader.read(rows):
             requirements = requirements._replace(details=details)
         row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")
-        stated = self._stated_with_seats if seats or self.enrollments.is_stated(rows) else self._stated
+        stated = self._stated_fields_with_seats if seats or self.enrollments.is_stated(rows) else self._stated_fields
         fit = None if requirements == ANY else requirements
         return ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
 
     def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the term's rooms that the rows name in room columns."""
-        return self._rooms.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
+        return (
+            self._room_finder.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
+        )
 
     def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the rooms that a column of preferences names together with a building in another column."""
         preferences = self._table.column_indexes(PREFERENCES)
         buildings = [*preferences, *self._table.extra_indexes(BUILDING)]
-        return self._rooms.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()
+        return self._room_finder.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()

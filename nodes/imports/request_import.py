@@ -56,7 +56,7 @@ class RequestImport:
         return bool(self.typed or self.left_out)
 
     @property
-    def named_rooms(self) -> int:
+    def named_room_count(self) -> int:
         """The number of requests whose rows name a room that the term has."""
         return sum(request.transaction_id in self.room_choices for request in self.requests)
 
@@ -73,9 +73,9 @@ class RequestImport:
                 group for group in by_room.combinable
                 if combines_all or names & names_of(group.request.program, group.request.fit)
             ]  # fmt: skip
-            return by_room.with_combined(groups).with_named_rooms()
+            return by_room.with_combined_sections(groups).with_named_rooms()
 
-        def preferring(request: ImportedRequest) -> ImportedRequest:
+        def with_room_preference(request: ImportedRequest) -> ImportedRequest:
             if rooms := self.room_choices.get(request.transaction_id):
                 return with_first_preference(request, rooms)._replace(
                     stated=(request.stated or frozenset()) | {"wishes"}, keeps_room=bool(request.room)
@@ -83,12 +83,17 @@ class RequestImport:
             return request
 
         combined, combinable = (
-            [CrossListing(list(map(preferring, members)), preferring(request)) for members, request in groups]
+            [
+                CrossListing(list(map(with_room_preference, members)), with_room_preference(request))
+                for members, request in groups
+            ]
             for groups in (self.combined, self.combinable)
         )
-        return replace(self, requests=list(map(preferring, self.requests)), combined=combined, combinable=combinable)
+        return replace(
+            self, requests=list(map(with_room_preference, self.requests)), combined=combined, combinable=combinable
+        )
 
-    def with_combined(self, groups: Sequence[CrossListing]) -> RequestImport:
+    def with_combined_sections(self, groups: Sequence[CrossListing]) -> RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""
         if not groups:
             return self

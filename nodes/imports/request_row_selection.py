@@ -11,11 +11,11 @@ from nodes.imports.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, LABS, PROGRAM, WEEKDAYS
-from nodes.imports.row_cleanup import is_total, join_merged_rows, total_subject
+from nodes.imports.row_cleanup import is_total, join_merged_rows, total_row_subject
 from nodes.imports.table_detection import DetectedTable
 
 
-def with_records(table: DetectedTable) -> DetectedTable:
+def with_one_row_per_record(table: DetectedTable) -> DetectedTable:
     """Return the table without hidden rows, and with each group of merged rows joined into one."""
     notes = Diagnostics(table.notes)
     if hidden := [row for row in table.rows if row.is_hidden]:
@@ -49,11 +49,11 @@ def without_totals(table: DetectedTable) -> DetectedTable:
         if rows and rows[-1].sheet != row.sheet:
             group_start = len(rows)
         labels = [cell_at(row, index) for index in table.column_indexes(FACULTY, CODE, PROGRAM)]
-        subject = next((words for words in map(total_subject, labels) if words is not None), None)
+        subject = next((words for words in map(total_row_subject, labels) if words is not None), None)
         if subject is None and not any(map(is_total, labels)):
             rows.append(row)
         elif any(map(is_total, labels)) or any(
-            _adds_up(table, row, subject, rows_above)
+            _is_sum_of_rows(table, row, subject, rows_above)
             for rows_above in (rows[group_start:], [other for other in rows if other.sheet == row.sheet])
         ):
             notes.add("total", rows=[row])
@@ -63,7 +63,7 @@ def without_totals(table: DetectedTable) -> DetectedTable:
     return replace(table, rows=rows, notes=notes.all())
 
 
-def _adds_up(table: DetectedTable, row: Row, subject: str | None, rows_above: Sequence[Row]) -> bool:
+def _is_sum_of_rows(table: DetectedTable, row: Row, subject: str | None, rows_above: Sequence[Row]) -> bool:
     """Return whether a row's numbers are the sums of the rows above it.
 
     A single row may have the same numbers by chance, so the `subject` of the total must then name it.

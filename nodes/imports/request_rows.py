@@ -27,7 +27,7 @@ from nodes.imports.columns import (
     SEATS_WORDS,
     UNTIL,
     build_vocabulary,
-    by_cells,
+    cache_by_cells,
     cell_at,
     field_for_title,
 )
@@ -157,21 +157,23 @@ class RequestRowParser:
 
     def __init__(self, table: DetectedTable, faculties: Mapping[int, str], faculty_id: int | None) -> None:
         self._table = table
-        self._faculties = FacultyResolver(faculties)
-        self._names = ", ".join(faculties.values())
+        self._faculty_resolver = FacultyResolver(faculties)
+        self._faculty_names_text = ", ".join(faculties.values())
         self._faculty_id = faculty_id
         titles = [column.title for column in table.columns]
-        self._programs = sorted(table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index]))
-        self.program = by_cells([*table.column_indexes(CODE), *self._programs], self._program)
-        self._faculty_by_name = cache(self._faculties.number)
-        self._counts = by_cells(table.column_indexes(CLASSROOMS, LABS, SEATS), self._parse_counts)
-        self._labels = by_cells(table.column_indexes(NEEDS, LABELS, PREFERENCES), self._parse_labels)
+        self._program_columns = sorted(
+            table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index])
+        )
+        self.program = cache_by_cells([*table.column_indexes(CODE), *self._program_columns], self._program_name)
+        self._faculty_by_name = cache(self._faculty_resolver.find_id)
+        self._cached_counts = cache_by_cells(table.column_indexes(CLASSROOMS, LABS, SEATS), self._parse_counts)
+        self._cached_labels = cache_by_cells(table.column_indexes(NEEDS, LABELS, PREFERENCES), self._parse_labels)
         self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
-    def _program(self, row: Row) -> str:
+    def _program_name(self, row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
-        parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
+        parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._program_columns)]
         return reduce(_join_name, map(clean_text, parts))
 
     def parse(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
@@ -187,8 +189,8 @@ class RequestRowParser:
         faculty_id = self.faculty_id(row)
         if faculty_id is None:
             self.unknown_faculties[self._faculty_name(row)] += 1
-            problems.add("bad_faculty", repr(self._faculty_name(row)), self._names, rows=[row])
-        labs, classrooms, seats = counts = self._counts(row)
+            problems.add("bad_faculty", repr(self._faculty_name(row)), self._faculty_names_text, rows=[row])
+        labs, classrooms, seats = counts = self._cached_counts(row)
         if -1 in counts:
             self._parse_counts(row, problems)
         if classrooms is None:
@@ -200,7 +202,7 @@ class RequestRowParser:
             return None
         if seats is None and self._lacks_enrollment(row):
             self.notes.add("no_enrollment", rows=[row])
-        needs, preferences = self._labels(row)
+        needs, preferences = self._cached_labels(row)
         requirements = (
             Requirements(seats or 0, needs, preferences, (), "", 0) if seats or needs or preferences else None
         )

@@ -27,7 +27,7 @@ from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile
 from nodes.imports.list_options import ListOptions
 from nodes.imports.meeting_rows import RowTimesParser
-from nodes.imports.request_row_selection import with_records, without_totals
+from nodes.imports.request_row_selection import with_one_row_per_record, without_totals
 from nodes.imports.request_rows import (
     CRN,
     DATES,
@@ -59,7 +59,7 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
     if not has_hours and not is_explicit and (ignored_times := find_ignored_times(table)):
         # Each row would get its rooms for the whole week.
         raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _named_columns(table, sections))
-    table = with_records(with_counted_rooms(table))
+    table = with_one_row_per_record(with_counted_rooms(table))
     if not is_explicit:
         lacks_ends = times_parser is not None and times_parser.lacks_ends
         table = with_detected_extras(table, has_hours=has_hours, lacks_ends=lacks_ends)

@@ -12,12 +12,12 @@ from typing import Final, NamedTuple
 
 from nodes.imports.columns import (
     DAYS,
-    by_cells,
+    cache_by_cells,
     column_list,
-    shortened,
+    truncate_for_message,
 )
 from nodes.imports.cross_listing import SectionGroup, combined_request, section_groups
-from nodes.imports.date_columns import unused_dates
+from nodes.imports.date_columns import unused_date_warnings
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
 from nodes.imports.list_options import ListOptions
@@ -25,8 +25,8 @@ from nodes.imports.list_options import TermDetails as TermDetails
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.overlapping_rows import merge_overlaps
-from nodes.imports.refusals import diagnosed
-from nodes.imports.released_ids import rows_as_released, with_released_ids
+from nodes.imports.refusals import diagnose_refusal
+from nodes.imports.released_ids import rows_of_older_releases, with_older_release_ids
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_import import CrossListing as CrossListing
 from nodes.imports.request_import import RequestImport as RequestImport
@@ -42,7 +42,7 @@ from nodes.imports.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.table_detection import DetectedTable
 from nodes.imports.term_parts import warn_of_term_parts
-from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
@@ -87,17 +87,17 @@ def read_requests(
     )
     source, previous_rooms = split_result_columns(read_source(data) if isinstance(data, bytes) else data)
     try:
-        return _read(source, options, previous_rooms)
+        return _read_source(source, options, previous_rooms)
     except InvalidImportFile as error:
-        raise diagnosed(error, source, options, partial(_read, previous_rooms={})) from None
+        raise diagnose_refusal(error, source, options, partial(_read_source, previous_rooms={})) from None
 
 
-def _read(
+def _read_source(
     source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
 ) -> RequestImport:
     table, has_hours = find_request_table(source, options)
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id)
-    row_parser.notes.extend(unused_dates(table))
+    row_parser.notes.extend(unused_date_warnings(table))
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
@@ -117,7 +117,7 @@ def _read(
         records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
     if not records and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
-    _note_repeated(records, row_parser.notes)
+    _note_repeated_rows(records, row_parser.notes)
 
     built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
     result = replace(
@@ -128,7 +128,7 @@ def _read(
         unknown_faculties=row_parser.unknown_faculties,
     )
     if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
-        read_by_room = partial(_read, source, replace(options, by_room=True), previous_rooms)
+        read_by_room = partial(_read_source, source, replace(options, by_room=True), previous_rooms)
         if not names.isdisjoint(options.details.divided):  # an earlier import kept their rooms
             return read_by_room()
         result = replace(result, read_by_room=read_by_room)
@@ -194,7 +194,7 @@ def _parse_sections(
     """Return the sections that the `rows` of a table with meeting times make, and the excluded rows."""
     first_day, calendar = options.first_day, options.details.calendar
     weeks_parser = RowWeeksParser(table, first_day, calendar)
-    row_parser.notes.extend(times_parser.remarks())
+    row_parser.notes.extend(times_parser.import_notes())
     row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
     rooms_of = builder.named_rooms if options.by_room else None
 
@@ -207,17 +207,17 @@ def _parse_sections(
     merged_rows: Sequence[Row] = ()
     if not options.apart:
         sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
-    if released_rows := rows_as_released(table, rows, merged_rows, times_parser, row_parser):
+    if released_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
         # A second parser keeps the notes on these rows out of the result.
         released_sections, _ = read(released_rows, RequestRowParser(table, options.faculties, options.faculty_id))
-        sections = with_released_ids(sections, released_sections, builder)
-    weekly_rows = [section.row for section in sections if not (section.parsed.fit or ANY).weeks]
+        sections = with_older_release_ids(sections, released_sections, builder)
+    weekly_rows = [section.first_row for section in sections if not (section.parsed.fit or ANY).weeks]
     warn_of_term_parts(table, [row for row in weekly_rows if not times_parser.dates(row)], row_parser.notes)
     term_start = str(first_day or "") if calendar is None else ""
-    calendar = counting_calendar(Requirements(term_start=term_start), calendar)
+    calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
     weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
-    schedule_of = by_cells(
+    schedule_of = cache_by_cells(
         [*times_parser.indexes, *table.column_indexes(WEEKS)],
         lambda row: _row_schedule(row, times_parser, weeks_parser),
     )
@@ -230,7 +230,7 @@ def _parse_sections(
         times, is_exact = exact_dates(times, schedules)
         if not is_exact:
             row_parser.notes.add("widened_dates", rows=section.rows[:1])
-        if times.is_extended:
+        if times.has_extended_fields:
             requirements = times._replace(
                 seats=requirements.seats, needs=requirements.needs, wishes=requirements.wishes, group=requirements.group
             )
@@ -253,7 +253,7 @@ def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeks
     return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
 
 
-def _note_repeated(records: Sequence[_Record], notes: Diagnostics) -> None:
+def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
     seen_rows = set[ParsedRequestRow]()
     for record in records:
         if record.parsed in seen_rows:
@@ -272,7 +272,7 @@ def _with_cross_listings(
     combinable, combined, room_choices = [], [], dict(result.room_choices)
     for group in groups:
         members = [result.requests[index] for index in group.members]
-        students = sum(builder.enrollments.students(sections[index].rows) for index in group.members)
+        students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
         request = combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
@@ -280,7 +280,7 @@ def _with_cross_listings(
             combined.append(combinable[-1])
         if rooms:
             room_choices[request.transaction_id] = rooms
-    return replace(result, combinable=combinable, room_choices=room_choices).with_combined(combined)
+    return replace(result, combinable=combinable, room_choices=room_choices).with_combined_sections(combined)
 
 
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
@@ -291,4 +291,6 @@ def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow])
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
     if left_out and all(_ONLY_TIMES.fullmatch(row.typed) and row.why[0].code != "serial" for row in left_out):
-        raise InvalidImportFile(Diagnostic("no_days", (shortened(left_out[0].typed),)), column_list(table.all_columns))
+        raise InvalidImportFile(
+            Diagnostic("no_days", (truncate_for_message(left_out[0].typed),)), column_list(table.all_columns)
+        )

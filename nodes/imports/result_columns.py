@@ -11,7 +11,7 @@ from nodes.imports.files.sheet_xml import is_xlsx
 from nodes.imports.files.tables import SEPARATORS, DecodedFile, Row, SourceRow, Table
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
 from nodes.imports.files.xlsx_editor import SheetCells, edit_xlsx, values_as_xlsx
-from nodes.imports.table_detection import select_tables, title_row
+from nodes.imports.table_detection import find_title_row, select_tables
 from projections.rooms.planning.preview import ImportedRequest
 
 TITLES: Final = ("Aulario room", "Aulario note")
@@ -46,12 +46,14 @@ def with_result_columns(
     selected_tables, _ = select_tables(original, vocabulary, sheets)
     if selected_tables[0].sheet is None:
         index = original.tables.index(selected_tables[0])
-        cells = _cells(source.tables[index], values, vocabulary, columns)
+        cells = _result_cells(source.tables[index], values, vocabulary, columns)
         edited, is_same_encoding = edit_csv(data, SEPARATORS[index], cells)
         return FileCopy(edited, None if is_same_encoding else "utf-8")
     names = {table.sheet for table in selected_tables}
     edits = {
-        table.sheet or "": _cells(table, values, vocabulary, columns) for table in source.tables if table.sheet in names
+        table.sheet or "": _result_cells(table, values, vocabulary, columns)
+        for table in source.tables
+        if table.sheet in names
     }
     if is_xlsx(data):
         return FileCopy(edit_xlsx(data, edits))
@@ -62,7 +64,7 @@ def with_result_columns(
     return FileCopy(edit_xlsx(converted, renamed_edits), "xlsx")
 
 
-def _cells(
+def _result_cells(
     table: Table, values: Mapping[SourceRow, tuple[str, str]], vocabulary: ColumnVocabulary, columns: str | None
 ) -> SheetCells:
     """Return the cells of the two columns in every row from the header on, so that no earlier text remains."""
@@ -70,7 +72,7 @@ def _cells(
     if header is None and (known_header := header_of(table, vocabulary)) is not None:
         header = known_header.row_index
     elif header is None and columns is not None:
-        header = title_row(table.rows, named_columns(columns, None, vocabulary), vocabulary)
+        header = find_title_row(table.rows, named_columns(columns, None, vocabulary), vocabulary)
     width = max(len(row.cells) for row in table.rows)
     unused = iter((width, width + 1))
     indexes = [existing[title] if title in existing else next(unused) for title in TITLES]
@@ -104,13 +106,13 @@ def split_result_columns(source: DecodedFile) -> tuple[DecodedFile, Mapping[Sour
             for row in table.rows[header + 1 :] if TITLES[0] in indexes else ():
                 names = map(str.strip, cell_at(row, indexes[TITLES[0]]).split(ROOM_SEPARATOR.strip()))
                 rooms[SourceRow(table.sheet, row.line)] = [name for name in names if name]
-            rows = (_without(row, indexes.values()) for row in table.rows[header:])
+            rows = (_without_cells(row, indexes.values()) for row in table.rows[header:])
             table = table._replace(rows=[*table.rows[:header], *(row for row in rows if any(row.cells) or row.marks)])
         tables.append(table)
     return source._replace(tables=tables), rooms
 
 
-def _without(row: Row, indexes: Iterable[int]) -> Row:
+def _without_cells(row: Row, indexes: Iterable[int]) -> Row:
     cells = list(row.cells)
     for index in sorted(indexes, reverse=True):
         cells[index : index + 1] = [""] if index < len(cells) - 1 else []

@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.imports.cells import word_set, words_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
 LEFT_OUT: Final = "-"
 
@@ -69,4 +69,4 @@ def closest_known_word(type_name: str) -> str | None:
 
 def is_plain_kind(type_name: str) -> bool:
     """Return whether a room type is just a word for classroom or lab, with no further detail."""
-    return spelling(type_name) in _GENERIC_TYPES
+    return normalize_name(type_name) in _GENERIC_TYPES

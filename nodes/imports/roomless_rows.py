@@ -9,15 +9,15 @@ from typing import Final
 
 from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
 from nodes.imports.cells import means_no, word_set, words_in
-from nodes.imports.columns import BUILDING, IGNORED, ROOM, by_cells, cell_at, shortened
+from nodes.imports.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import NOTE
 from nodes.imports.table_detection import DetectedTable
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
-# The patterns match words as `_words` returns them.
+# The patterns match words as `_normalized_words` returns them.
 _CANCELLED: Final = r"cancell?ed|cancelad[oa]|anulad[oa]|abgesagt|entfallt|annulee?|annullat[oa]|(?:cancel|anul) ?lada"
 _ONLINE: Final = (
     r"on ?line|virtual|virtuell|remote|remot[oa]|distance|a distanc(?:e|ia)|en (?:linea|ligne)|ead|web|internet|zoom|"
@@ -51,7 +51,7 @@ _YES: Final = word_set("yes y x true 1 si sim ja oui")
 
 def means_no_time(cell: str) -> bool:
     """Return whether a cell without a time says that there is none, as `TBA`, `by arrangement` and `Online` do."""
-    words = _words(cell)
+    words = _normalized_words(cell)
     return not words or means_no(cell) or _HAS_NO_TIME.search(words) is not None
 
 
@@ -60,7 +60,7 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     clues = _RoomlessClues(table, rooms)
     if not clues.indexes:
         return table.rows
-    reason_of, rows = by_cells(clues.indexes, clues.reason), []
+    reason_of, rows = cache_by_cells(clues.indexes, clues.why_no_room), []
     for row in table.rows:
         if reason := reason_of(row):
             notes.add(reason.code, *reason.about, rows=[row])
@@ -74,43 +74,43 @@ class _RoomlessClues:
 
     def __init__(self, table: DetectedTable, rooms: RoomFinder) -> None:
         self._table, self._room_finder = table, rooms
-        self._rooms = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
-        self._places = sorted({*self._rooms, *table.extra_indexes(BUILDING), *building_columns(table)})
-        self._notes = table.extra_indexes(NOTE)
-        self._descriptions = [*self._places, *self._notes]
-        self._flags = []
+        self._room_columns = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
+        self._place_columns = sorted({*self._room_columns, *table.extra_indexes(BUILDING), *building_columns(table)})
+        self._note_columns = table.extra_indexes(NOTE)
+        self._descriptive_columns = [*self._place_columns, *self._note_columns]
+        self._flag_columns = []
         for index in table.column_indexes(IGNORED):
             words = set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
             if words and words <= _STATUS_WORDS | _MODE_WORDS:
-                self._descriptions.append(index)
-            elif _IS_CANCELLED.fullmatch(_words(table.columns[index].title)) or words == {"online"}:
-                self._flags.append(index)
-        self.indexes = [*self._descriptions, *self._flags]
+                self._descriptive_columns.append(index)
+            elif _IS_CANCELLED.fullmatch(_normalized_words(table.columns[index].title)) or words == {"online"}:
+                self._flag_columns.append(index)
+        self.indexes = [*self._descriptive_columns, *self._flag_columns]
 
-    def reason(self, row: Row) -> Diagnostic | None:
+    def why_no_room(self, row: Row) -> Diagnostic | None:
         """Return why a row needs no room, or None if it needs one."""
-        texts = {index: _words(_without_remark(cell_at(row, index))) for index in self._descriptions}
-        for index in self._flags:  # a column titled `Cancelled` or `Online`
-            if _words(cell_at(row, index)) in _YES:
-                texts[index] = _words(self._table.columns[index].title)
+        texts = {index: _normalized_words(_without_remark(cell_at(row, index))) for index in self._descriptive_columns}
+        for index in self._flag_columns:  # a column titled `Cancelled` or `Online`
+            if _normalized_words(cell_at(row, index)) in _YES:
+                texts[index] = _normalized_words(self._table.columns[index].title)
         for index, text in texts.items():
             if _IS_CANCELLED.fullmatch(text):
                 return Diagnostic("cancelled", (self._table.title(index),))
         # An online class may still be taught from a room, and a real room may be called `Aula Virtual`.
-        if any(self._names_real_room(row, index) for index in self._rooms):
+        if any(self._names_real_room(row, index) for index in self._room_columns):
             return None
         for index, text in texts.items():
-            if index in self._notes and _IS_EQUIPMENT.fullmatch(text):
+            if index in self._note_columns and _IS_EQUIPMENT.fullmatch(text):
                 continue
             if _IS_ONLINE.fullmatch(text):
-                return Diagnostic("online", (self._table.title(index), shortened(cell_at(row, index))))
+                return Diagnostic("online", (self._table.title(index), truncate_for_message(cell_at(row, index))))
         return None
 
     def _names_real_room(self, row: Row, index: int) -> bool:
         cell = cell_at(row, index)
         if self._room_finder.rooms_in(cell):
             return True
-        words = _words(_without_remark(cell))
+        words = _normalized_words(_without_remark(cell))
         if means_no(cell) or _IS_ONLINE.fullmatch(words) or _IS_UNDECIDED.fullmatch(words):
             return False
         # A location such as `Main Campus` holds many rooms.
@@ -124,6 +124,6 @@ def _without_remark(cell: str) -> str:
 
 
 @lru_cache(maxsize=4_096)
-def _words(cell: str) -> str:
+def _normalized_words(cell: str) -> str:
     """Return a cell's words without case, accents and punctuation."""
-    return " ".join(words_in(spelling(cell)))
+    return " ".join(words_in(normalize_name(cell)))

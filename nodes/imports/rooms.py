@@ -10,16 +10,16 @@ from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
 from nodes.imports.cells import is_placeholder, labels_in
-from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, shortened
+from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, truncate_for_message
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import Row, read_source
 from nodes.imports.room_types import LEFT_OUT, closest_known_word, is_plain_kind, kind_of
 from nodes.imports.row_cleanup import is_total
 from nodes.imports.table_detection import DetectedTable, find_table
-from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_fault
+from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_error
 from projections.rooms.domain.limits import LABELS_MAX
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
 NO_BUILDING: Final = "Campus"
 """The building assigned to all rooms if the file names no buildings."""
@@ -74,7 +74,7 @@ def read_rooms(
     except InvalidImportFile as error:
         error.first_non_utf8_line = source.first_non_utf8_line
         raise
-    kinds = {spelling(name): kind for name, kind in (kinds or {}).items()}
+    kinds = {normalize_name(name): kind for name, kind in (kinds or {}).items()}
     parser = _RoomRowParser(table, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
     entries = [entry for row in table.rows if (entry := parser.parse(row)) is not None]
     parser.note_unknown_faculties()
@@ -84,7 +84,7 @@ def read_rooms(
         if not rooms:
             raise InvalidImportFile(Diagnostic("nothing", ("room",)))
         try:
-            catalog = Catalog.listed(rooms)
+            catalog = Catalog.in_given_order(rooms)
         except CatalogInvalid as error:
             for problem in error.problems:
                 parser.problems.add("catalog", problem)
@@ -107,11 +107,11 @@ class _RoomRowParser:
         self, table: DetectedTable, kinds: Mapping[str, str], faculties: FacultyResolver, *, verbatim: bool
     ) -> None:
         self._table = table
-        self._verbatim = verbatim
-        self._kinds = kinds
+        self._is_verbatim = verbatim
+        self._kinds_by_type = kinds
         self._faculties = faculties
         self._unknown_faculties: dict[str, list[Row]] = {}
-        self._buildings: dict[str, str] = {}
+        self._building_spellings: dict[str, str] = {}
         self.notes, self.problems = Diagnostics(table.notes), Diagnostics()
         sheet_fields = {_field_from_sheet(row.sheet) for row in table.rows if row.sheet is not None}
         if table.column_index(TYPE) is None and TYPE not in sheet_fields:
@@ -121,10 +121,10 @@ class _RoomRowParser:
 
     def parse(self, row: Row) -> _RoomRow | None:
         """Return the room in a row, or None if the row is skipped or has an error."""
-        name, type_name, building = (self._text(row, field) for field in (ROOM, TYPE, BUILDING))
+        name, type_name, building = (self._cell_text(row, field) for field in (ROOM, TYPE, BUILDING))
         type_name = "" if is_placeholder(type_name) else type_name
         cell_errors = self._table.damaged_cells(row, ROOM, TYPE, BUILDING, SEATS)
-        if self._verbatim:
+        if self._is_verbatim:
             cell_errors = [error for error in cell_errors if error.code != "error"]
         if self._is_total(name, type_name, building):
             self.notes.add("total", rows=[row])
@@ -134,23 +134,25 @@ class _RoomRowParser:
             return None
         if row.is_hidden:  # a filter that was left on must not remove rooms from a catalog
             self.notes.add("hidden_rooms", rows=[row])
-        kind = self._kind(type_name, row)
+        kind = self._room_kind(type_name, row)
         if kind == LEFT_OUT:
             return None
-        building = self._buildings.setdefault(spelling(building), building)
+        building = self._building_spellings.setdefault(normalize_name(building), building)
         if not building and self._table.column_index(BUILDING) is None:
             building = NO_BUILDING
         if cell_errors:
             self.problems.extend(cell_errors)
             return None
-        seats = self._seats(row)
+        seats = self._parse_seats(row)
         if not building:
             self.problems.add("no_building", rows=[row])
             return None
         if seats is None:
             return None
-        room = Room(name, kind, building, seats, tuple(self._labels(row, type_name)), kept_for=self._kept_for(row))
-        if fault := room_fault(room):
+        room = Room(
+            name, kind, building, seats, tuple(self._parse_labels(row, type_name)), kept_for=self._owning_faculties(row)
+        )
+        if fault := room_error(room):
             self.problems.add("room", fault, rows=[row])
             return None
         return _RoomRow(row, room)
@@ -158,9 +160,9 @@ class _RoomRowParser:
     def _is_total(self, name: str, type_name: str, building: str) -> bool:
         if not type_name and is_total(name.partition(" ")[0], strict=True):
             return True
-        return not self._verbatim and (is_total(name) or is_total(building, strict=True))
+        return not self._is_verbatim and (is_total(name) or is_total(building, strict=True))
 
-    def _text(self, row: Row, field: str) -> str:
+    def _cell_text(self, row: Row, field: str) -> str:
         """Return a cell's text with whitespace collapsed.
 
         The sheet name may replace a missing type or building column.
@@ -169,21 +171,21 @@ class _RoomRowParser:
             return clean_text(row.sheet)
         return " ".join(clean_text(self._table.cell(row, field)).split())
 
-    def _kind(self, type_name: str, row: Row) -> str:
+    def _room_kind(self, type_name: str, row: Row) -> str:
         if type_name in KINDS:
             return type_name
-        kind = self._kinds.get(spelling(type_name))
+        kind = self._kinds_by_type.get(normalize_name(type_name))
         if kind is None and (corrected := closest_known_word(type_name)):
-            self.notes.add("near_type", repr(shortened(type_name)), corrected, rows=[row])
+            self.notes.add("near_type", repr(truncate_for_message(type_name)), corrected, rows=[row])
             kind = kind_of(corrected)
         kind = kind or kind_of(type_name)
         if kind == LEFT_OUT:
-            self.notes.add("left_out", repr(shortened(type_name)), rows=[row])
+            self.notes.add("left_out", repr(truncate_for_message(type_name)), rows=[row])
         elif type_name and not is_plain_kind(type_name):
-            self.notes.add("type", repr(shortened(type_name)), kind, rows=[row])
+            self.notes.add("type", repr(truncate_for_message(type_name)), kind, rows=[row])
         return kind
 
-    def _seats(self, row: Row) -> int | None:
+    def _parse_seats(self, row: Row) -> int | None:
         """Return the room's capacity, 0 if it is unknown, or None if the cell is invalid."""
         seats = self._table.number(row, SEATS, SEATS_MAX, self.problems)
         if seats is None:
@@ -191,7 +193,7 @@ class _RoomRowParser:
             return 0
         return None if seats < 0 else seats
 
-    def _kept_for(self, row: Row) -> tuple[OwningFaculty, ...]:
+    def _owning_faculties(self, row: Row) -> tuple[OwningFaculty, ...]:
         """Return the faculties to which the room is restricted.
 
         Other owners, such as departments, are ignored: they send no requests, so the room could never be allocated.
@@ -200,7 +202,7 @@ class _RoomRowParser:
         names = self._faculties.names
         if not names or is_placeholder(text):
             return ()
-        numbers, unknown_names = self._faculties.numbers(text)
+        numbers, unknown_names = self._faculties.find_ids(text)
         if numbers:
             self.notes.add("kept", ", ".join(names[number] for number in numbers), rows=[row])
         else:
@@ -211,12 +213,13 @@ class _RoomRowParser:
         """Add one import note that lists all room owners that are not known faculties, rather than one note each."""
         if self._unknown_faculties:
             unknown, known = (
-                shortened(", ".join(names)) for names in (self._unknown_faculties, self._faculties.names.values())
+                truncate_for_message(", ".join(names))
+                for names in (self._unknown_faculties, self._faculties.names.values())
             )
             rows = sorted(chain(*self._unknown_faculties.values()), key=attrgetter("line"))
             self.notes.add("kept_for_none", unknown, known, rows=rows)
 
-    def _labels(self, row: Row, type_name: str) -> Iterable[str]:
+    def _parse_labels(self, row: Row, type_name: str) -> Iterable[str]:
         """Return a row's labels (room features), without duplicates that differ only in case or accents."""
         candidates = []
         if len(type_name) <= TYPE_LABEL_CHARS_MAX:
@@ -224,9 +227,9 @@ class _RoomRowParser:
         candidates += self._table.labels(row)
         labels: dict[str, str] = {}
         for label in candidates:
-            labels.setdefault(spelling(label), label)
+            labels.setdefault(normalize_name(label), label)
         valid_labels = [label for label in labels.values() if is_name(label)][:LABELS_MAX]
-        if dropped := [shortened(label) for label in labels.values() if label not in valid_labels]:
+        if dropped := [truncate_for_message(label) for label in labels.values() if label not in valid_labels]:
             self.notes.add("labels", str(LABELS_MAX), str(TEXT_CHARS_MAX), ", ".join(dropped), rows=[row])
         return valid_labels
 

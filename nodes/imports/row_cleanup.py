@@ -31,7 +31,7 @@ def with_normalized_numbers(rows: Sequence[Row], columns: Sequence[Column]) -> S
     for index, column in enumerate(columns):
         if column.field == SEATS:
             rows = _strip_thousands_separators(rows, index)
-    return [_as_displayed(row, columns) if row.displayed else row for row in rows]
+    return [_with_displayed_text(row, columns) if row.displayed else row for row in rows]
 
 
 def strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
@@ -71,7 +71,7 @@ def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row
     ]
 
 
-def _as_displayed(row: Row, columns: Sequence[Column]) -> Row:
+def _with_displayed_text(row: Row, columns: Sequence[Column]) -> Row:
     cells = list(row.cells)
     for index, text in row.displayed.items():
         if index >= len(columns):
@@ -135,7 +135,7 @@ def is_total(name: str, *, strict: bool = False) -> bool:
     return bool(words & totals) and words <= totals | _TOTAL_MODIFIERS
 
 
-def total_subject(name: str) -> str | None:
+def total_row_subject(name: str) -> str | None:
     """Return the other words of a name that begins or ends with "total", or None if it does neither.
 
     Such a name may label a subtotal (`Engineering Total`) or be a course (`Total Quality Management`).

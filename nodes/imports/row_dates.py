@@ -8,7 +8,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from nodes.imports.cells import is_placeholder
-from nodes.imports.columns import FROM, HOURS, UNTIL, by_cells, cell_at, field_for_title
+from nodes.imports.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, field_for_title
 from nodes.imports.date_parser import DateParser, is_open_range, split_range, split_time
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
@@ -30,27 +30,29 @@ class RowDates:
         self, table: DetectedTable, first_day: date | None = None, calendar: TermCalendar | None = None
     ) -> None:
         self._table = table
-        self._dates = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
-        self._times = [
+        self._date_columns = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
+        self._time_columns = [
             index for index in table.column_indexes(HOURS, FROM, UNTIL)
             if any(split_time(cell)[1] for cell in table.distinct_cells(index))
         ]  # fmt: skip
-        self.indexes = [*self._dates, *self._times]
-        self.cells = by_cells(self.indexes, self._cells)
-        self.dates = by_cells(self.indexes, self._parse)
-        cells = [day for index in self._dates for cell in table.distinct_cells(index) for day in split_range(cell)]
-        cells += [cell for index in self._times for cell in table.distinct_cells(index) if split_time(cell)[1]]
+        self.indexes = [*self._date_columns, *self._time_columns]
+        self.cells = cache_by_cells(self.indexes, self._date_cells)
+        self.dates = cache_by_cells(self.indexes, self._parse)
+        cells = [
+            day for index in self._date_columns for cell in table.distinct_cells(index) for day in split_range(cell)
+        ]
+        cells += [cell for index in self._time_columns for cell in table.distinct_cells(index) if split_time(cell)[1]]
         if calendar is not None:
             self._parser = DateParser(cells, calendar.first + (calendar.last - calendar.first) / 2)
         else:
             self._parser = DateParser(cells, first_day and first_day + _HALF_A_TERM)
 
     @property
-    def has_one_per_row(self) -> bool:
+    def has_date_per_row(self) -> bool:
         """Whether the table has a place for the date of a meeting, rather than for a course's first or last day."""
-        if len(self._dates) != 1:
-            return not self._dates and bool(self._times)
-        words = self._table.columns[self._dates[0]].title.replace("_", " ").split()
+        if len(self._date_columns) != 1:
+            return not self._date_columns and bool(self._time_columns)
+        words = self._table.columns[self._date_columns[0]].title.replace("_", " ").split()
         return not any(field_for_title(word, SECTIONS) in (FROM, UNTIL) for word in words)
 
     def single_date(self, row: Row) -> date | None:
@@ -61,31 +63,31 @@ class RowDates:
         return None
 
     def possible_weekdays(self, row: Row) -> set[int]:
-        return {day.weekday() for cell in self.cells(row) for day in self._parser.readings(cell)}
+        return {day.weekday() for cell in self.cells(row) for day in self._parser.possible_dates(cell)}
 
     def lists_single_meetings(self) -> bool:
         """Return whether most sections with a single date per row have only one such row, as exams do."""
         names = self._table.column_indexes(PROGRAM, GROUP)
         days: dict[tuple[str, ...], set[str]] = {}
         for row in self._table.rows if self.indexes else ():
-            if self.is_single(row):
+            if self.is_single_day(row):
                 section = tuple(cell_at(row, index) for index in names)
                 days.setdefault(section, set()).add(split_time(self.cells(row)[0])[0])
         return 2 * sum(len(section_days) <= 2 for section_days in days.values()) > len(days)
 
-    def is_single(self, row: Row) -> bool:
+    def is_single_day(self, row: Row) -> bool:
         """Return whether a row is for one day, even if its date is ambiguous."""
         cells = self.cells(row)
-        return len({split_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_one_per_row)
+        return len({split_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_date_per_row)
 
-    def _cells(self, row: Row) -> Sequence[str]:
-        cells = [cell for index in self._dates if not is_placeholder(cell := cell_at(row, index))]
+    def _date_cells(self, row: Row) -> Sequence[str]:
+        cells = [cell for index in self._date_columns if not is_placeholder(cell := cell_at(row, index))]
         days = [day for cell in cells for day in split_range(cell)]
-        return days + [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
+        return days + [cell for index in self._time_columns if split_time(cell := cell_at(row, index))[1]]
 
     def _parse(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
-        for index in self._dates:
+        for index in self._date_columns:
             days = split_range(cell := cell_at(row, index))
             if days[1:] and self._parser.read(days[1]) < self._parser.read(days[0]):
                 raise TimeParseError("reversed_dates", cell)

@@ -9,11 +9,11 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from nodes.imports.calendar_names import fold, split_words
+from nodes.imports.calendar_names import fold_case, split_words
 from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
-from nodes.imports.date_columns import holds_dates_with_times
-from nodes.imports.date_parser import is_serial, split_time
+from nodes.imports.date_columns import are_mostly_datetimes
+from nodes.imports.date_parser import is_serial_date, split_time
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.meeting_rows import RowTimesParser, weekdays_of
 from nodes.imports.request_rows import (
@@ -32,10 +32,10 @@ from nodes.imports.request_rows import (
 from nodes.imports.row_dates import RowDates
 from nodes.imports.table_detection import DetectedTable
 from nodes.imports.time_parser import (
+    are_mostly_times,
     are_weekday_initials,
     is_time,
     mentions_time,
-    mostly_times,
     starts_with_time,
 )
 from nodes.imports.weekdays import TimeParseError, weekdays_of_titles
@@ -61,7 +61,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
     table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
     table = _map_titles_with_legends(table)
     group, shift = table.column_index(GROUP), table.column_index(SHIFT)
-    if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
+    if group is None or (shift is not None and _has_sections_in_shift(table, shift, group)):
         group = shift
 
     programs = table.column_indexes(PROGRAM)
@@ -69,7 +69,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
 
     notes = [*table.notes]
 
-    def resolve(index: int, column: Column) -> str:
+    def resolve_field(index: int, column: Column) -> str:
         if column.field in (GROUP, SHIFT):
             return GROUP if index == group else IGNORED
         if column.field == IGNORED:
@@ -77,7 +77,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
         cells = table.distinct_cells(index)
         if column.field == DEPARTMENT:
             return PROGRAM if is_numbered else IGNORED
-        if column.field in (HOURS, FROM, UNTIL) and cells and all(map(is_serial, cells)):
+        if column.field in (HOURS, FROM, UNTIL) and cells and all(map(is_serial_date, cells)):
             return column.field  # each row then names the mistake
         if column.field == HOURS:
             has_times = any(map(_DIGIT.search, cells)) or all(map(mentions_time, cells))
@@ -91,7 +91,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
             return CLASSROOMS if all(map(_is_count, cells)) else IGNORED
         return column.field
 
-    columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
+    columns = [column._replace(field=resolve_field(index, column)) for index, column in enumerate(table.columns)]
     return replace(table, columns=columns, notes=notes)
 
 
@@ -106,9 +106,9 @@ def _map_titles_with_legends(table: DetectedTable) -> DetectedTable:
     }
     if not table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
         for index, field in fields.items():
-            if field in (HOURS, FROM, UNTIL) and mostly_times(_sample(table, index)):
+            if field in (HOURS, FROM, UNTIL) and are_mostly_times(_sample_cells(table, index)):
                 table = table.with_field(index, field)
-    times = [cell for index in table.column_indexes(HOURS, FROM) for cell in _sample(table, index)]
+    times = [cell for index in table.column_indexes(HOURS, FROM) for cell in _sample_cells(table, index)]
     lacks_days = 2 * sum(is_time(cell) or starts_with_time(cell) for cell in times) > len(times)
     if lacks_days and not table.column_indexes(DAYS, DATES, *WEEKDAYS):
         for index, field in fields.items():
@@ -135,7 +135,7 @@ def without_unusable_dates(table: DetectedTable) -> DetectedTable:
 def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:
     """Map columns with titles such as `ma;di;wo;do;vr` to weekdays, in the language that knows the most of them."""
     titles = {
-        index: fold(column.title)
+        index: fold_case(column.title)
         for index, column in enumerate(table.columns)
         if column.field in (IGNORED, *WEEKDAYS) and split_words(column.title)
     }
@@ -150,10 +150,10 @@ def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:
 
 def _may_have_weekday_columns(table: DetectedTable, indexes: Iterable[int]) -> bool:
     """Return whether no column names the days, although one of the given columns contains times."""
-    return not table.column_indexes(DAYS) and any(mostly_times(_sample(table, index)) for index in indexes)
+    return not table.column_indexes(DAYS) and any(are_mostly_times(_sample_cells(table, index)) for index in indexes)
 
 
-def _sample(table: DetectedTable, index: int) -> Sequence[str]:
+def _sample_cells(table: DetectedTable, index: int) -> Sequence[str]:
     filled = (cell for row in table.rows if not is_placeholder(cell := cell_at(row, index)))
     return list(islice(filled, _SAMPLE_CELLS))
 
@@ -194,7 +194,7 @@ def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
     return [column._replace(field=days.get(index, column.field)) for index, column in enumerate(columns)]
 
 
-def _shift_names_sections(table: DetectedTable, shift: int, group: int) -> bool:
+def _has_sections_in_shift(table: DetectedTable, shift: int, group: int) -> bool:
     """Return whether the `Turno` (shift) column holds section names rather than times of day.
 
     This is the case in Portuguese files, where `Turma` is a cohort of students.
@@ -215,12 +215,12 @@ def _is_count(cell: str) -> bool:
 def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnostic]:
     """Yield a warning for each ignored column that may hold the missing ends, or further meetings."""
     for index in table.unused_indexes():
-        words, cells = words_in(table.columns[index].title), _sample(table, index)
+        words, cells = words_in(table.columns[index].title), _sample_cells(table, index)
         names_times = any(field_for_title(word, SECTIONS) in (HOURS, FROM, UNTIL, *WEEKDAYS) for word in words)
         counts_hours = 2 * sum(map(_is_number, cells)) > len(cells)  # credits, of which some are ranges
         if not names_times or counts_hours or not word_set(EXAM_WORDS).isdisjoint(words):
             continue
-        if times := [cell for cell in cells if mostly_times([cell])]:
+        if times := [cell for cell in cells if are_mostly_times([cell])]:
             yield Diagnostic("unused_times", (table.title(index), times[0]))
     if lacks_ends and not table.extra_indexes(DURATION) and (ignored_times := find_ignored_times(table)):
         yield Diagnostic("unused_times", ignored_times)
@@ -229,8 +229,8 @@ def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnost
 def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:
     """Return the title and a cell of an ignored column that appears to contain meeting times, or None."""
     for index in table.unused_indexes():
-        field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample(table, index)
-        if (field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS) and mostly_times(cells)) or holds_dates_with_times(
+        field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample_cells(table, index)
+        if (field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS) and are_mostly_times(cells)) or are_mostly_datetimes(
             cells
         ):
             return table.title(index), cells[0]

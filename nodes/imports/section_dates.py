@@ -11,11 +11,11 @@ from datetime import date
 from typing import NamedTuple
 
 from projections.rooms.domain.limits import DATES_MAX
-from projections.rooms.domain.meeting_times import Hours, Weeks, in_weeks, spans_of
+from projections.rooms.domain.meeting_times import Hours, Weeks, restrict_to_weeks, spans_of
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_several_meetings, listed_dates
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, occupied
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 
 
 class RowSchedule(NamedTuple):
@@ -40,16 +40,16 @@ def with_exact_dates(
     days = [day for row in rows for day in (row.first, row.last) if day]
     if calendar is None or len(days) < 2 * len(rows):
         return requirements, True
-    rounded = Times.of(in_weeks(requirements.hours, requirements.weeks))
+    rounded = Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
     requested_times = union(
-        Times.of(in_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows
+        Times.of(restrict_to_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows
     )
-    skips_breaks = is_series and bool(occupied(calendar, requested_times, class_days_only=True))
-    requested_times = occupied(calendar, requested_times, skips_breaks)
-    rounded = occupied(calendar, rounded, skips_breaks)
+    skips_breaks = is_series and bool(times_within_term(calendar, requested_times, class_days_only=True))
+    requested_times = times_within_term(calendar, requested_times, skips_breaks)
+    rounded = times_within_term(calendar, rounded, skips_breaks)
     if is_series:
         first, last = max(min(days), calendar.first), min(max(days), calendar.last)
-        requirements = _with_bounds(requirements, first, last, rounded, calendar)
+        requirements = _with_first_and_last_day(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
     # If no weekday matches its date, the row has a warning, and its weekday counts.
     if rounded == requested_times or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
@@ -61,7 +61,7 @@ def with_exact_dates(
     return requirements._replace(first="", last="", skips_breaks=False, dates=dates), True
 
 
-def _with_bounds(
+def _with_first_and_last_day(
     requirements: Requirements, first: date, last: date, times: Times, calendar: TermCalendar
 ) -> Requirements:
     """Give a series its first and last day.

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from es.name_validation import clean_text
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
 from nodes.imports.cells import detect_conversion, means_no, words_in
-from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, shortened
+from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, truncate_for_message
 from nodes.imports.date_columns import with_date_columns
 from nodes.imports.extra_columns import with_named_extras
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -21,8 +21,15 @@ from nodes.imports.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, 
 from nodes.imports.schedule_columns import with_checked_columns, without_unusable_dates
 from nodes.imports.table_detection import DetectedTable, find_table
 from nodes.imports.time_parser import TimeParseError
-from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, meetings, sorted_hours
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    Weeks,
+    are_valid_hours,
+    are_valid_weeks,
+    meetings,
+    sorted_hours,
+)
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 
 _NO_ROOM: Final = ("tba", "tbd", "arr", "online", "virtual", "por asignar", "sin asignar")
@@ -46,7 +53,7 @@ class ImportedSection(NamedTuple):
     transaction_id: str = ""
 
     @property
-    def row(self) -> Row:
+    def first_row(self) -> Row:
         return self.rows[0]
 
 
@@ -109,7 +116,7 @@ def read_sections(
         cell_errors = table.damaged_cells(row) and not table.is_blank(row, PROGRAM)
         schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
         if unreadable_time and not cell_errors and not problems.all():
-            problems.add("unreadable_time", shortened(unreadable_time), rows=[row])
+            problems.add("unreadable_time", truncate_for_message(unreadable_time), rows=[row])
         parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
             left_out += _skipped_rows(table, rows, row_parser, group, times_text or unreadable_time, errors)
@@ -163,14 +170,14 @@ def _group_duplicates(
         except TimeParseError:
             key += [cell_at(row, index) for index in times]
         if table.is_blank(row, GROUP, CRN):
-            names = ["".join(words_in(cell)) for index in rooms if names_room(cell := cell_at(row, index))]
+            names = ["".join(words_in(cell)) for index in rooms if is_room_name(cell := cell_at(row, index))]
             key += [*names, *(cell_at(row, index) for index in (buildings if names else other_columns))]
         groups.setdefault((row.sheet, *key), []).append(row)
     return map(tuple, groups.values())
 
 
-def names_room(cell: str) -> bool:
-    return not means_no(cell) and spelling(cell) not in _NO_ROOM
+def is_room_name(cell: str) -> bool:
+    return not means_no(cell) and normalize_name(cell) not in _NO_ROOM
 
 
 def _unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Row) -> str:
@@ -194,11 +201,11 @@ def _exclude_incomplete(
 
     def section_of(row: Row, program: str, group: str) -> tuple[str, ...]:
         name = group or table.cell(row, CRN)
-        return tuple(map(spelling, (row.sheet or "", table.cell(row, FACULTY), program, name)))
+        return tuple(map(normalize_name, (row.sheet or "", table.cell(row, FACULTY), program, name)))
 
     incomplete = {key for excluded_row in left_out if (key := section_of(*excluded_row[:3]))[-1]}
     for section in sections:
-        row, program, group = section.row, section.parsed.program, (section.parsed.fit or ANY).group
+        row, program, group = section.first_row, section.parsed.program, (section.parsed.fit or ANY).group
         if incomplete and section_of(row, program, group) in incomplete:
             errors = [Diagnostic("unclear_group", (), (row.line,), row.sheet)]
             seats = table.cell(row, SEATS)
@@ -218,7 +225,7 @@ def _warn_of_merged_courses(table: DetectedTable, sections: Iterable[ImportedSec
             rows += section.rows if differing else ()
     if rows:
         titles = ", ".join(table.columns[index].title or str(index + 1) for index in sorted(indexes))
-        notes.add("merged_courses", shortened(titles), rows=sorted(rows, key=attrgetter("line")))
+        notes.add("merged_courses", truncate_for_message(titles), rows=sorted(rows, key=attrgetter("line")))
 
 
 def _parse_schedule(
@@ -255,7 +262,7 @@ def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
             previous_weeks = (first.parsed.fit or ANY).weeks
             if first is section:
                 break
-            if (requirements.group or section.crn or not previous_weeks & requirements.weeks) and are_weeks(
+            if (requirements.group or section.crn or not previous_weeks & requirements.weeks) and are_valid_weeks(
                 previous_weeks | requirements.weeks
             ):
                 parsed_row = first.parsed._replace(fit=requirements._replace(weeks=previous_weeks | requirements.weeks))
@@ -285,10 +292,10 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
             previous_requirements = first.parsed.fit or ANY
             hours = sorted_hours(chain(meetings(previous_requirements.hours), meetings(requirements.hours)))
             if (hours, requirements.weeks) == (previous_requirements.hours, previous_requirements.weeks):
-                notes.add("equal", rows=[section.row])
+                notes.add("equal", rows=[section.first_row])
                 merged_sections[key] = first._replace(rows=first.rows + section.rows)
                 break
-            if are_hours(hours) and are_similar_weeks(previous_requirements.weeks, requirements.weeks):
+            if are_valid_hours(hours) and are_similar_weeks(previous_requirements.weeks, requirements.weeks):
                 parsed_row = first.parsed._replace(
                     fit=requirements._replace(hours=hours, weeks=previous_requirements.weeks | requirements.weeks)
                 )
@@ -306,5 +313,5 @@ def are_similar_weeks(weeks: Weeks, other: Weeks) -> bool:
     They may differ because holidays fall on different weekdays.
     """
     return weeks == other or (
-        4 * (weeks & other).bit_count() >= 3 * (weeks | other).bit_count() and are_weeks(weeks | other)
+        4 * (weeks & other).bit_count() >= 3 * (weeks | other).bit_count() and are_valid_weeks(weeks | other)
     )

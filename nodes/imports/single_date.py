@@ -9,14 +9,14 @@ from datetime import date, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.imports.calendar_names import all_languages, fold
+from nodes.imports.calendar_names import all_languages, fold_case
 from nodes.imports.date_parser import DateParser
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,
     SLOT_MINUTES,
-    by_times,
+    weekdays_by_time,
 )
 from projections.rooms.domain.requirements import DatedSpan
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -71,9 +71,9 @@ class _Entry(NamedTuple):
     times: str
 
 
-def names_date(text: str) -> bool:
+def has_dated_meetings(text: str) -> bool:
     """Return whether typed text has dates with times, rather than weekly meeting times."""
-    if not any(entry.times for entry in _entries(text)):
+    if not any(entry.times for entry in _split_entries(text)):
         return False
     with suppress(TimeParseError):
         return not MeetingTimeParser([text]).read(text)
@@ -81,13 +81,13 @@ def names_date(text: str) -> bool:
 
 
 def parse_dates(text: str, calendar: TermCalendar | None) -> tuple[DatedSpan, ...]:
-    """Parse text for which `names_date` is true into sorted meetings.
+    """Parse text for which `has_dated_meetings` is true into sorted meetings.
 
     The year defaults to the term's. Without a calendar, every date needs its year. Raises UnbookableDate, or
     TimeParseError for invalid times.
     """
     spans, times = set[DatedSpan](), ""
-    for entry in reversed(_entries(text)):
+    for entry in reversed(_split_entries(text)):
         times = entry.times or times
         first, last = _date_in(entry.first, calendar), _date_in(entry.last, calendar)
         if not times:
@@ -107,9 +107,9 @@ def parse_dates(text: str, calendar: TermCalendar | None) -> tuple[DatedSpan, ..
     return tuple(ordered_spans)
 
 
-def _entries(text: str) -> Sequence[_Entry]:
+def _split_entries(text: str) -> Sequence[_Entry]:
     """Split text at the separators that precede another date. Return no entries unless it begins with a date."""
-    pieces = _SEPARATOR.split(_DASHES.sub("-", fold(text)))
+    pieces = _SEPARATOR.split(_DASHES.sub("-", fold_case(text)))
     parts = pieces[:1]
     for separator, piece in zip(pieces[1::2], pieces[2::2], strict=True):
         if not _is_next_date(piece, parts[-1]):
@@ -118,19 +118,19 @@ def _entries(text: str) -> Sequence[_Entry]:
             parts[-1:] = weekday[1], f"{weekday[2]} {piece}"
         else:
             parts.append(piece)
-    entries = [entry for part in parts if (entry := _entry(part))]
+    entries = [entry for part in parts if (entry := _parse_entry(part))]
     return entries if len(entries) == len(parts) else ()
 
 
 def _is_next_date(piece: str, previous_text: str) -> bool:
-    previous, entry = _entry(previous_text), _entry(piece)
+    previous, entry = _parse_entry(previous_text), _parse_entry(piece)
     if previous is None or entry is None or not _has_month(entry.first):
         return False
     # After a date with times, `14.30-16.00` is a further time of that date.
     return bool(entry.times or not previous.times or not _NUMERIC.fullmatch(entry.first))
 
 
-def _entry(text: str) -> _Entry | None:
+def _parse_entry(text: str) -> _Entry | None:
     for pattern, *templates in _FORMS:
         if match := pattern.fullmatch(text):
             first, last = map(match.expand, templates)
@@ -158,7 +158,7 @@ def _check_weekday(text: str, day: date) -> None:
 def _times_of_day(text: str, day: date) -> Sequence[tuple[int, int]]:
     """Parse times such as `10-12, 14-16` into starts and ends, in minutes since midnight."""
     weekly_text = f"{DAYS[day.weekday()]} {text}"
-    days_by_times = by_times(MeetingTimeParser([weekly_text]).read(weekly_text))
+    days_by_times = weekdays_by_time(MeetingTimeParser([weekly_text]).read(weekly_text))
     if any(days != [day.weekday()] for days in days_by_times.values()):
         raise UnbookableDate("not_one_date")
     return [(start * SLOT_MINUTES, end * SLOT_MINUTES) for start, end in days_by_times]

@@ -35,16 +35,16 @@ from nodes.imports.columns import (
     named_columns,
     one_column_per_field,
     one_line,
-    shortened,
+    truncate_for_message,
 )
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_length
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
 from nodes.imports.room_types import is_plain_kind, kind_of
 from nodes.imports.row_cleanup import strip_zero_decimals, with_normalized_numbers
-from nodes.imports.time_parser import are_days, is_time, mostly_times
+from nodes.imports.time_parser import are_days, are_mostly_times, is_time
 from projections.rooms.domain.catalog import CLASSROOM
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 
 _ROOM_COUNT_MAX: Final = 10
 """Requests rarely ask for more rooms than this, so larger numbers are taken as seat counts."""
@@ -58,7 +58,7 @@ ALL_SHEETS: Final = "*"
 """A sheet name that selects all sheets with the same columns. Spreadsheets do not allow it as a real name."""
 
 
-def title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: ColumnVocabulary) -> int | None:
+def find_title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: ColumnVocabulary) -> int | None:
     """Return the index of a header row with unknown titles, or None if the first row may be data.
 
     An example is `Derslik;Kapasite` above `Z-12;40`. Preceding rows with a single cell are skipped as captions.
@@ -90,7 +90,7 @@ def _has_digit(text: str) -> bool:
 
 
 def _is_data(title: str, cells_below: Sequence[str]) -> bool:
-    return whole_number(title) is not None or spelling(title) in map(spelling, cells_below)
+    return whole_number(title) is not None or normalize_name(title) in map(normalize_name, cells_below)
 
 
 def _differs_from_cells(title: str, cells_below: Sequence[str]) -> bool:
@@ -113,7 +113,7 @@ def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Seque
         The flags are, in order: contains times, repeats values, has only numbers, has no digits (ignored for sections).
         """
         is_number = all(whole_number(cell) is not None for cell in cells)
-        has_times = HOURS in unassigned and (mostly_times(cells) or are_days(cells))
+        has_times = HOURS in unassigned and (are_mostly_times(cells) or are_days(cells))
         lacks_digits = HOURS not in unassigned and not any(map(_has_digit, cells))
         return has_times, 10 * len(set(cells)) < 9 * len(rows_below), is_number, lacks_digits
 
@@ -137,7 +137,7 @@ def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Seque
 
 def has_values(cells: Sequence[str]) -> bool:
     """Return whether a row has numbers or times. It is then data, in which `Hall` or `Time Series` is no title."""
-    return any(cell[:1].isdigit() or mostly_times([cell]) for cell in cells)
+    return any(cell[:1].isdigit() or are_mostly_times([cell]) for cell in cells)
 
 
 def _titled_fields(row: Row, vocabulary: ColumnVocabulary) -> Mapping[int, str]:
@@ -163,7 +163,7 @@ def _with_separate_words(title: str, vocabulary: ColumnVocabulary) -> str:
 
 def _guess_field(cells: Sequence[str], unassigned: Sequence[str]) -> str | None:
     """Guess from a column's cells which of the `unassigned` fields it holds, or return None."""
-    if HOURS in unassigned and mostly_times(cells):
+    if HOURS in unassigned and are_mostly_times(cells):
         return next((field for field in (FROM, UNTIL) if field in unassigned), None) if is_time(cells[0]) else HOURS
     if DAYS in unassigned and are_days(cells):
         return DAYS
@@ -203,11 +203,11 @@ class DetectedTable:
     extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
 
     @cached_property
-    def _indexes(self) -> dict[tuple[str, ...], Sequence[int]]:
+    def _index_cache(self) -> dict[tuple[str, ...], Sequence[int]]:
         return {}
 
     @cached_property
-    def _distinct_cells(self) -> dict[int, Collection[str]]:
+    def _distinct_cell_cache(self) -> dict[int, Collection[str]]:
         return {}
 
     @cached_property
@@ -222,10 +222,10 @@ class DetectedTable:
 
     def distinct_cells(self, index: int) -> Collection[str]:
         """Return the different values of a column in file order, without empty cells and placeholders."""
-        if index not in self._distinct_cells:
+        if index not in self._distinct_cell_cache:
             cells = dict.fromkeys(map(one_line, self._stored_cells(index)))
-            self._distinct_cells[index] = [cell for cell in cells if not is_placeholder(cell)]
-        return self._distinct_cells[index]
+            self._distinct_cell_cache[index] = [cell for cell in cells if not is_placeholder(cell)]
+        return self._distinct_cell_cache[index]
 
     def may_be_damaged(self, row: Row) -> bool:
         """Return False if a spreadsheet has certainly not damaged any cell that is used. This is a quick check."""
@@ -241,7 +241,7 @@ class DetectedTable:
 
     def title(self, index: int) -> str:
         """Return a column's title for a message, or its number if it has none."""
-        return shortened(self.columns[index].title) or str(index + 1)
+        return truncate_for_message(self.columns[index].title) or str(index + 1)
 
     def with_field(self, index: int, field: str) -> DetectedTable:
         """Return a copy in which a column maps to the field `field`."""
@@ -294,9 +294,9 @@ class DetectedTable:
 
     def column_indexes(self, *fields: str) -> Sequence[int]:
         """Return the indexes of the columns for any of the fields in `fields`."""
-        if fields not in self._indexes:  # asked several times for every row
-            self._indexes[fields] = [index for index, column in enumerate(self.columns) if column.field in fields]
-        return self._indexes[fields]
+        if fields not in self._index_cache:  # asked several times for every row
+            self._index_cache[fields] = [index for index, column in enumerate(self.columns) if column.field in fields]
+        return self._index_cache[fields]
 
     def extra_indexes(self, *fields: str) -> Sequence[int]:
         """Return the indexes of the extra columns for any of the fields in `fields`."""
@@ -396,7 +396,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
     headers = [header for table in (first_table, second_table) if (header := header_of(table, vocabulary)) is not None]
     if not headers:
         first, second = (
-            [*filter(None, map(spelling, table.rows[first_full_row(table.rows)].cells))]
+            [*filter(None, map(normalize_name, table.rows[first_full_row(table.rows)].cells))]
             for table in (first_table, second_table)
         )
         return first == second
@@ -405,7 +405,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
     header_fields = [{column.field for column in header.columns} - {IGNORED} for header in headers]
     unknown = [
         {
-            spelling(title)
+            normalize_name(title)
             for title, field, _ in header.columns
             if field == IGNORED and not field_for_title(title, vocabulary)
         }
@@ -425,7 +425,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
 def _sheet_named(name: str, source: DecodedFile) -> Table:
     """Return the sheet with this name, ignoring case and accents, or raise `InvalidImportFile`."""
     for table in source.tables:
-        if table.sheet is not None and spelling(table.sheet) == spelling(name):
+        if table.sheet is not None and normalize_name(table.sheet) == normalize_name(name):
             return table
     sheet_names = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
     raise InvalidImportFile(Diagnostic("no_sheet", (repr(name), sheet_names or "none")))
@@ -479,7 +479,7 @@ def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | 
     else:
         columns = one_column_per_field(header.columns, rows, vocabulary.repeatable)
     if all(column.field != vocabulary.key for column in columns):
-        titles = shortened(", ".join(column.title for column in columns if column.title))
+        titles = truncate_for_message(", ".join(column.title for column in columns if column.title))
         raise InvalidImportFile(Diagnostic("no_column", (vocabulary.key, titles)), column_list(columns))
     if header is not None and table.sheet is None:
         width = max(len(columns), len(table.rows[header.row_index].cells))
@@ -509,7 +509,7 @@ def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], ke
 
 def _unknown_header(rows: Sequence[Row], column_names: str, vocabulary: ColumnVocabulary) -> HeaderRow | None:
     """Return the header row of a table whose columns the user specified, or None if the first row may be data."""
-    index = title_row(rows, named_columns(column_names, None, vocabulary), vocabulary)
+    index = find_title_row(rows, named_columns(column_names, None, vocabulary), vocabulary)
     if index is None:
         return None
     return HeaderRow(index, [Column(cell_at(rows[index], column), IGNORED) for column in range(len(rows[index].cells))])
@@ -518,5 +518,5 @@ def _unknown_header(rows: Sequence[Row], column_names: str, vocabulary: ColumnVo
 def _no_header_error(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> InvalidImportFile:
     """Build the error for a table without a recognized header, quoting the first row that could be one."""
     index = first_full_row(rows)
-    values = str(rows[index].line), shortened(",".join(rows[index].cells))
+    values = str(rows[index].line), truncate_for_message(",".join(rows[index].cells))
     return InvalidImportFile(Diagnostic("no_header", values), ",".join(proposed_columns(rows[index:], vocabulary)))

@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from nodes.imports.cells import words_in
-from nodes.imports.columns import IGNORED, cell_at, shortened
+from nodes.imports.columns import IGNORED, cell_at, truncate_for_message
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import NOTE
@@ -32,13 +32,13 @@ _CELL_CHARS_MAX: Final = 40
 def warn_of_term_parts(table: DetectedTable, weekly_rows: Sequence[Row], notes: Diagnostics) -> None:
     """Add a warning for the rows that are booked for every week although they seem to name a part of the term."""
     for index in table.column_indexes(IGNORED):
-        if table.extra_fields.get(index, NOTE) == NOTE and (parts := _parts_in(table, index)):
+        if table.extra_fields.get(index, NOTE) == NOTE and (parts := _term_part_cells(table, index)):
             rows = [row for row in weekly_rows if cell_at(row, index) in parts]
             if rows:
-                notes.add("term_part", table.title(index), shortened(cell_at(rows[0], index)), rows=rows)
+                notes.add("term_part", table.title(index), truncate_for_message(cell_at(rows[0], index)), rows=rows)
 
 
-def _parts_in(table: DetectedTable, index: int) -> Collection[str]:
+def _term_part_cells(table: DetectedTable, index: int) -> Collection[str]:
     """Return the cells of a column that seem to name a part of the term."""
     words = {cell: " ".join(words_in(cell)) for cell in table.distinct_cells(index) if len(cell) <= _CELL_CHARS_MAX}
     parts = {cell for cell in words if _PART.search(words[cell])}

@@ -12,7 +12,7 @@ from itertools import compress
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.calendar_names import BUILT_IN_DAYS, fold
+from nodes.imports.calendar_names import BUILT_IN_DAYS, fold_case
 from nodes.imports.weekdays import FRIDAY, WeekdayParser, languages_of_titles
 from nodes.imports.weekdays import TimeParseError as TimeParseError
 from projections.rooms.domain.limits import MEETINGS_MAX
@@ -21,8 +21,8 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
-    are_hours,
-    clock,
+    are_valid_hours,
+    format_time_of_day,
     sorted_hours,
 )
 
@@ -97,7 +97,7 @@ class MeetingTimeParser:
         """
         cells = list(cells)
         texts = list(map(_normalize, cells))
-        self._is_typed = titles is None
+        self._is_typed_input = titles is None
         days = [_RANGE.sub("\n", text).split("\n")[:-1] for text in texts]
         if titles is None or all(map(_AS_EXPORTED.fullmatch, compress(cells, days))):
             self._weekdays = WeekdayParser(days, list(BUILT_IN_DAYS))
@@ -107,7 +107,7 @@ class MeetingTimeParser:
         ranges = [meeting for text in texts for meeting in _RANGE.finditer(text)]
         lacks_pm = any(_may_be_pm(meeting, EARLIEST) for meeting in ranges)
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
-        self._earliest = _EARLY if lacks_pm and not has_24_hours else EARLIEST
+        self._earliest_start = _EARLY if lacks_pm and not has_24_hours else EARLIEST
 
     def read(self, cell: str, days: Sequence[int] = ()) -> Hours:
         """Return the meeting times in a cell, or raise `TimeParseError`. `days` apply until the cell names any.
@@ -134,7 +134,7 @@ class MeetingTimeParser:
             raise TimeParseError("no_hours_there")
         if len(meetings) > MEETINGS_MAX:
             raise TimeParseError("many_meetings", str(MEETINGS_MAX))
-        if not are_hours(hours := sorted_hours(meetings)):
+        if not are_valid_hours(hours := sorted_hours(meetings)):
             raise TimeParseError("same_time")
         return hours
 
@@ -153,7 +153,7 @@ class MeetingTimeParser:
     def _check_plausible(self, match: re.Match[str]) -> None:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
         start, end = _start_and_end(match)
-        if _may_be_pm(match, self._earliest):
+        if _may_be_pm(match, self._earliest_start):
             as_typed, afternoon_range = _format_range(match, 0), _format_range(match, 12)
             if start < EARLIEST:
                 raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
@@ -163,21 +163,21 @@ class MeetingTimeParser:
             raise TimeParseError("twelve_am", _format_minutes(start - _NOON, _NOON))
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
-            if has_12_am or not self._is_typed:
+            if has_12_am or not self._is_typed_input:
                 shorter = (start + _NOON, end) if start < EARLIEST else (start, end - _NOON)
                 raise TimeParseError("am_or_pm", _format_minutes(start, end), _format_minutes(*shorter))
-        if start < min(EARLIEST, end) and not self._is_typed:
+        if start < min(EARLIEST, end) and not self._is_typed_input:
             afternoon_range = _format_minutes(start + _NOON, end + _NOON * (end <= _NOON))
             if end <= _NOON or start + _NOON < end:
                 raise TimeParseError("too_early", afternoon_range, _format_minutes(start, end))
 
 
 def _format_minutes(start: int, end: int) -> str:
-    return f"{clock(start)}-{clock(end)}"
+    return f"{format_time_of_day(start)}-{format_time_of_day(end)}"
 
 
 def _normalize(cell: str) -> str:
-    text = _DASHES.sub("-", fold(_NUMBERED_DAY.sub(_day_name, _NOON_WORD.sub("12:00pm", cell))))
+    text = _DASHES.sub("-", fold_case(_NUMBERED_DAY.sub(_day_name, _NOON_WORD.sub("12:00pm", cell))))
     return _UNITS.sub("", _AM_PM.sub(r"\1m", text))
 
 
@@ -231,7 +231,7 @@ def mentions_time(text: str) -> bool:
 
 
 @lru_cache(maxsize=4_096)
-def start_in(text: str) -> int | None:
+def parse_lone_start(text: str) -> int | None:
     """Return the minutes since midnight of a start that has no end, such as `Mo 9:00`, or None for any other text."""
     match = _START.fullmatch(_normalize(text))
     if match is None:
@@ -240,8 +240,8 @@ def start_in(text: str) -> int | None:
     return start % _NOON + _NOON * (match[3] == "pm") if match[3] else start
 
 
-def mostly_starts(cells: Collection[str]) -> bool:
-    return 2 * sum(start_in(cell) is not None for cell in cells) > len(cells)
+def are_mostly_start_times(cells: Collection[str]) -> bool:
+    return 2 * sum(parse_lone_start(cell) is not None for cell in cells) > len(cells)
 
 
 def is_time(cell: str) -> bool:
@@ -249,7 +249,7 @@ def is_time(cell: str) -> bool:
     return re.fullmatch(_TIME, _NOON_WORD.sub("12:00pm", cell), re.IGNORECASE) is not None
 
 
-def mostly_times(cells: Sequence[str]) -> bool:
+def are_mostly_times(cells: Sequence[str]) -> bool:
     """Return whether most cells contain times of day, such as `8:00`, or meeting times."""
     parser = MeetingTimeParser(cells)
     return 2 * sum(_contains_time(cell, parser) for cell in cells) > len(cells)

@@ -93,37 +93,41 @@ class WeekdayParser:
         doubtful: Words that look more like abbreviations than like letter codes, such as `Tr` as opposed to `TR`.
         """
         self._cells = list(cells)
-        self._preferred, self._doubtful = preferred, doubtful
+        self._preferred_languages, self._doubtful_codes = preferred, doubtful
         self._dash_is_separator = any(_THREE_JOINED.search(text) for texts in self._cells for text in texts)
-        self._phrases: Collection[str] = ()
-        self._meanings: dict[str, set[tuple[int, ...]]] = {}
+        self._two_word_names: Collection[str] = ()
+        self._days_by_word: dict[str, set[tuple[int, ...]]] = {}
         self._refused_codes: dict[str, Sequence[str]] = {}
-        self._counts = self._count_words()
-        language_match = self._preferred_reading(
-            [self._reading(language, self._counts) for language in BUILT_IN.values()]
+        self._word_counts = self._count_words()
+        language_match = self._preferred_match(
+            [self._match_language(language, self._word_counts) for language in BUILT_IN.values()]
         )
         if (
             language_match is not None
-            and len(language_match.meanings) == len(self._counts)
+            and len(language_match.meanings) == len(self._word_counts)
             and not language_match.completed
         ):
-            self._meanings.update(language_match.meanings)
-        elif self._counts:
-            self._phrases = {phrase for language in all_languages() for phrase in language.days.phrases}
-            self._counts = self._count_words()
+            self._days_by_word.update(language_match.meanings)
+        elif self._word_counts:
+            self._two_word_names = {phrase for language in all_languages() for phrase in language.days.phrases}
+            self._word_counts = self._count_words()
             self._choose_languages()
 
     def read(self, text: str) -> Sequence[int]:
         """Return the days in a folded text, with 0 for Monday, or raise `TimeParseError`."""
         days: list[int] = []
         until = ""
-        for word in self._words(text):
+        for word in self._split_words(text):
             if word == "-" and self._dash_is_separator:
                 until = ""
-            elif fold_for_search(word) in _CONJUNCTIONS and word not in self._counts and word not in self._meanings:
+            elif (
+                fold_for_search(word) in _CONJUNCTIONS
+                and word not in self._word_counts
+                and word not in self._days_by_word
+            ):
                 until = word if fold_for_search(word) in _UNTIL else ""
             else:
-                named_days = self._days(word)
+                named_days = self._days_of_word(word)
                 if until and days:
                     if named_days[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named_days[0] < FRIDAY)):
                         raise TimeParseError("unclear_dash", text.strip(" ,;"))
@@ -134,8 +138,8 @@ class WeekdayParser:
             raise TimeParseError("day_twice", text.strip(" ,;"))
         return days
 
-    def _days(self, word: str) -> Sequence[int]:
-        meanings = sorted(self._meanings.get(word, ()))
+    def _days_of_word(self, word: str) -> Sequence[int]:
+        meanings = sorted(self._days_by_word.get(word, ()))
         if not meanings:
             if word in self._refused_codes:
                 raise TimeParseError("mixed_codes", word, self._refused_codes[word][0])
@@ -148,11 +152,11 @@ class WeekdayParser:
             )
         return meanings[0]
 
-    def _words(self, text: str) -> Sequence[str]:
+    def _split_words(self, text: str) -> Sequence[str]:
         """Split a text into words, keeping names of two words such as `thứ hai` together."""
         words: list[str] = []
         for word in split_words(_SECOND_T.sub(r"\1th", text)):
-            if words and self._phrases and fold_for_search(f"{words[-1]} {word}") in self._phrases:
+            if words and self._two_word_names and fold_for_search(f"{words[-1]} {word}") in self._two_word_names:
                 words[-1] += f" {word}"
             else:
                 words.append(word)
@@ -163,7 +167,7 @@ class WeekdayParser:
         counts = Counter[str]()
         for texts in self._cells:
             for index, text in enumerate(texts):
-                words = self._words(text)
+                words = self._split_words(text)
                 counts.update(word for word in words if fold_for_search(word) not in _CONJUNCTIONS)
                 # Where they cannot join anything, these are the Nordic Thursday and the Estonian Monday.
                 if words and words[-1] == "to":
@@ -178,15 +182,15 @@ class WeekdayParser:
         A short word is accepted only in a language that knows most of the column, or in a built-in language unless the
         column is mostly in another one. This keeps a typo from becoming a day of an unrelated language.
         """
-        remaining, may_mix = set(self._counts), True
+        remaining, may_mix = set(self._word_counts), True
         while remaining:
-            language_matches = [self._reading(language, remaining) for language in all_languages()]
-            best = _best_readings(language_matches)
+            language_matches = [self._match_language(language, remaining) for language in all_languages()]
+            best = _best_matches(language_matches)
             if not best:
                 return
-            preferred_reading = self._preferred_reading(best) or _only_exact_reading(best)
+            preferred_reading = self._preferred_match(best) or _only_exact_match(best)
             best = best if preferred_reading is None else [preferred_reading]
-            is_majority = 2 * len(best[0].meanings) > len(self._counts)
+            is_majority = 2 * len(best[0].meanings) > len(self._word_counts)
             remaining -= self._accept_meanings(best, is_majority=is_majority, may_mix=may_mix)
             codes = {language_match.language for language_match in best}
             may_mix = may_mix and not (is_majority and codes.isdisjoint(BUILT_IN))
@@ -197,23 +201,23 @@ class WeekdayParser:
         self, language_matches: Sequence[_LanguageMatch], *, is_majority: bool, may_mix: bool
     ) -> set[str]:
         """Record the meanings that are unlikely to be coincidences, and return all words that the readings know."""
-        knows_column = len(language_matches[0].meanings) == len(self._counts) >= _DAYS_MIN
+        knows_column = len(language_matches[0].meanings) == len(self._word_counts) >= _DAYS_MIN
         words = {word for language_match in language_matches for word in language_match.meanings}
         for word in words:
             matching_readings = [reading for reading in language_matches if word in reading.meanings]
             is_common = may_mix and any(reading.language in BUILT_IN for reading in matching_readings)
             is_initial = len(word) == 1 and word.isascii()
             if is_common or len(word) > _SHORT_WORD or (knows_column if is_initial else is_majority):
-                self._meanings[word] = {days for reading in matching_readings for days in reading.meanings[word]}
+                self._days_by_word[word] = {days for reading in matching_readings for days in reading.meanings[word]}
         return words
 
     def _add_conjunctions(self, languages: Sequence[Language]) -> None:
         """Read `to` and `e` as days wherever they appear, if they are days in the column's language."""
         for word in ("to", "e"):
             if all(language.days.find(word) for language in languages):
-                self._meanings[word] = {(day,) for language in languages for day in language.days.find(word)}
+                self._days_by_word[word] = {(day,) for language in languages for day in language.days.find(word)}
 
-    def _reading(self, language: Language, words: Collection[str]) -> _LanguageMatch:
+    def _match_language(self, language: Language, words: Collection[str]) -> _LanguageMatch:
         meanings: dict[str, set[tuple[int, ...]]]
         meanings = {word: {(day,) for day in named_days} for word in words if (named_days := language.days.find(word))}
         # A word with two meanings, such as Turkish `pa`, is not the day that the column spells differently elsewhere.
@@ -221,14 +225,14 @@ class WeekdayParser:
         meanings = {word: candidates - unambiguous_days or candidates for word, candidates in meanings.items()}
         codes = self._letter_codes(language, [word for word in words if word not in meanings])
         meanings.update({word: {days} for word, days in codes.items()})
-        completed = [word for word in words if meanings and word not in meanings and language.days.complete(word)]
-        meanings.update({word: {(day,) for day in language.days.complete(word)} for word in completed})
+        completed = [word for word in words if meanings and word not in meanings and language.days.find_by_prefix(word)]
+        meanings.update({word: {(day,) for day in language.days.find_by_prefix(word)} for word in completed})
         return _LanguageMatch(language.code, meanings, codes, completed)
 
     def _letter_codes(self, language: Language, words: Sequence[str]) -> Mapping[str, tuple[int, ...]]:
         """Return the days of each word that is a letter code, unless the column does not appear to use codes."""
         codes = {word: days for word in words if (days := _split_code(word, language.code))}
-        if len(codes) < len(self._counts) and not any(map(_is_ascending, codes.values())):
+        if len(codes) < len(self._word_counts) and not any(map(_is_ascending, codes.values())):
             return {}  # among day names, `sal` is a typo rather than Saturday and Monday
         if codes and (strays := self._stray_words(language)):
             for word in codes:  # the error names a word of the language that fits best
@@ -240,26 +244,26 @@ class WeekdayParser:
         """Return the words, if any, which show that the column does not consist of the language's letter codes."""
         strays = [
             word
-            for word in self._counts
-            if not (_split_code(word, language.code) or language.days.complete(word))
+            for word in self._word_counts
+            if not (_split_code(word, language.code) or language.days.find_by_prefix(word))
             and not any(other.days.find(word) for other in BUILT_IN.values())
         ]
-        is_rare = sum(self._counts[word] for word in strays) <= _STRAY_SHARE * self._counts.total()
+        is_rare = sum(self._word_counts[word] for word in strays) <= _STRAY_SHARE * self._word_counts.total()
         return () if is_rare else strays
 
-    def _preferred_reading(self, language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
+    def _preferred_match(self, language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
         """Return the reading of the first preferred language that knows the most words and has no doubtful codes."""
-        by_language = {language_match.language: language_match for language_match in _best_readings(language_matches)}
-        if "m" in self._counts and {"en", "es"} <= by_language.keys():
+        by_language = {language_match.language: language_match for language_match in _best_matches(language_matches)}
+        if "m" in self._word_counts and {"en", "es"} <= by_language.keys():
             return by_language["es"]  # asks which day is meant
-        for language in self._preferred:
+        for language in self._preferred_languages:
             reading = by_language.get(language)
             if reading is not None and not any(self._is_doubtful(word, reading) for word in reading.codes):
                 return reading
         return None
 
     def _is_doubtful(self, code: str, language_match: _LanguageMatch) -> bool:
-        return code in self._doubtful or not all(map(_is_ascending, language_match.meanings[code]))
+        return code in self._doubtful_codes or not all(map(_is_ascending, language_match.meanings[code]))
 
 
 def _is_ascending(days: Sequence[int]) -> bool:
@@ -268,7 +272,7 @@ def _is_ascending(days: Sequence[int]) -> bool:
     return unambiguous_days == sorted(unambiguous_days)
 
 
-def _best_readings(language_matches: Sequence[_LanguageMatch]) -> Sequence[_LanguageMatch]:
+def _best_matches(language_matches: Sequence[_LanguageMatch]) -> Sequence[_LanguageMatch]:
     """Return the readings that know the most words, preferring complete names to beginnings of names."""
 
     def score(reading: _LanguageMatch) -> tuple[int, int]:
@@ -282,7 +286,7 @@ def _best_readings(language_matches: Sequence[_LanguageMatch]) -> Sequence[_Lang
     ]
 
 
-def _only_exact_reading(language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
+def _only_exact_match(language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
     """Return a built-in language's reading of several words if all that disagree with it assume missing accents.
 
     For example, `Ma` and `Mi` are Spanish rather than the Icelandic `má` and `mi`.
@@ -291,7 +295,7 @@ def _only_exact_reading(language_matches: Sequence[_LanguageMatch]) -> _Language
     exact = [
         language_match
         for language_match in language_matches
-        if language_match.codes or all(map(names[language_match.language].has_exactly, language_match.meanings))
+        if language_match.codes or all(map(names[language_match.language].has_exact_name, language_match.meanings))
     ]
     common = next(
         (

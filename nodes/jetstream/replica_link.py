@@ -58,11 +58,11 @@ class JetStreamLink:
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         assert config.engine is not None
-        self._engine = config.engine
+        self._jetstream_config = config.engine
         self._cluster_id, self._name = config.cluster_id, server.name
         self._loop = loop
         self._replica = replica
-        self._deliver = deliver
+        self._deliver_to_replica = deliver
         self.ignored: Counter[str] = Counter({"malformed": 0, "engine silent": 0})
         self._connection_error: str | None = "NATS has not answered yet"
         self._request_errors: dict[Callable[..., Any], str] = {}
@@ -77,10 +77,10 @@ class JetStreamLink:
         self._inbox: deque[tuple[Message, str] | Exception] = deque()
         self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._loop.register(self._inbox_fd, self._drain_inbox)
-        self._stream = LogStream(self._engine, self._name, self._on_error)
+        self._stream = LogStream(self._jetstream_config, self._name, self._on_error)
         self._position, self._is_position_verified = START, False
         self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
-        self._jobs: list[asyncio.Task[None]] = []
+        self._background_tasks: list[asyncio.Task[None]] = []
         self._thread_loop = asyncio.new_event_loop()
         self._main_task = self._thread_loop.create_task(self._main())
         self._thread = Thread(target=self._run, name="nats", daemon=True)
@@ -98,11 +98,11 @@ class JetStreamLink:
         """Queue a batch to be appended to the stream."""
         self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.frame)
 
-    def emit(self, effect: EmitBeacon) -> None:
+    def send_beacon(self, effect: EmitBeacon) -> None:
         """Send this server's heartbeat (`Beacon`) to the other servers."""
         self._send_soon(TO_ALL, effect.beacon)
 
-    def tell(self, effect: SendMessage) -> None:
+    def send_to_peer(self, effect: SendMessage) -> None:
         """Send a message to one or all of the other servers. A `Fetch` is instead queued as a read from the stream."""
         if isinstance(effect.message, Fetch):
             self._thread_loop.call_soon_threadsafe(self._requests.put_nowait, effect.message)
@@ -118,7 +118,7 @@ class JetStreamLink:
         os.close(self._inbox_fd)
 
     def _send_soon(self, subject: str, message: Message) -> None:
-        sending = self._send(f"{self._engine.stream}.{subject}", pack(message))
+        sending = self._send(f"{self._jetstream_config.stream}.{subject}", pack(message))
         asyncio.run_coroutine_threadsafe(sending, self._thread_loop)
 
     def _drain_inbox(self, _: ClockReading) -> None:
@@ -129,7 +129,7 @@ class JetStreamLink:
             if isinstance(item, Exception):
                 raise item
             self.tick(now)  # receipts that this message releases must count the stream's actual replicas
-            self._deliver(*item, now)
+            self._deliver_to_replica(*item, now)
 
     # -- called in the background thread
 
@@ -139,19 +139,19 @@ class JetStreamLink:
         except asyncio.CancelledError:
             pass
         except Exception as error:  # noqa: BLE001 - re-raised in the server's event loop
-            self._post(error)
+            self._put_in_inbox(error)
         self._thread_loop.run_until_complete(self._shut_down())
 
     async def _main(self) -> None:
         await self._connect()
         self._was_connected = True
         jobs = self._serve_requests(), self._stay_connected(), self._watch_stream()
-        self._jobs = [asyncio.create_task(job) for job in jobs]
-        failed_tasks, _ = await asyncio.wait(self._jobs, return_when=asyncio.FIRST_COMPLETED)
+        self._background_tasks = [asyncio.create_task(job) for job in jobs]
+        failed_tasks, _ = await asyncio.wait(self._background_tasks, return_when=asyncio.FIRST_COMPLETED)
         try:
             await asyncio.gather(*failed_tasks)
         except RemoteProtocolError as error:
-            reason = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
+            reason = f"the stream {self._jetstream_config.stream!r} contains a message that is not a batch of events: {error}"
             raise ConfigError("engine.stream", reason) from None
 
     async def _connect(self) -> None:
@@ -159,7 +159,9 @@ class JetStreamLink:
         await self._on_reconnected()
         with suppress(ConnectionClosedError):  # `_stay_connected` tries again
             for subject in (TO_ALL, f"to.{self._name}"):
-                await self._stream.nats.subscribe(f"{self._engine.stream}.{subject}", cb=self._on_peer_message)
+                await self._stream.nats.subscribe(
+                    f"{self._jetstream_config.stream}.{subject}", cb=self._on_peer_message
+                )
 
     async def _stay_connected(self) -> None:
         """Replace the NATS client whenever it closes permanently."""
@@ -179,11 +181,11 @@ class JetStreamLink:
             await self._retry(self._stream.length)
 
     async def _shut_down(self) -> None:
-        await _cancel(self._jobs)
+        await _cancel(self._background_tasks)
         await self._stream.close()
         await _cancel([task for task in asyncio.all_tasks() if task is not asyncio.current_task()])
 
-    def _post(self, item: tuple[Message, str] | Exception) -> None:
+    def _put_in_inbox(self, item: tuple[Message, str] | Exception) -> None:
         self._inbox.append(item)
         os.eventfd_write(self._inbox_fd, 1)
 
@@ -193,7 +195,7 @@ class JetStreamLink:
         except RemoteProtocolError:
             self.ignored["malformed"] += 1
         else:
-            self._post((decoded_message, sender_of(decoded_message) or ""))
+            self._put_in_inbox((decoded_message, sender_of(decoded_message) or ""))
 
     async def _send(self, subject: str, data: bytes) -> None:
         """Publish a message, or drop it while disconnected: the NATS client would buffer it and deliver it stale."""
@@ -208,7 +210,7 @@ class JetStreamLink:
         message = str(error) or "timed out connecting to NATS"
         refusal = ConfigError("engine.credentials", f"NATS denied access to this account: {message}")
         if "permissions violation" in message.lower():
-            self._post(refusal)
+            self._put_in_inbox(refusal)
         elif not self._stream.nats.is_connected:
             self._connection_error = message
         if "authorization violation" in message.lower():
@@ -234,7 +236,7 @@ class JetStreamLink:
             else:
                 answer = await self._append(request)
             is_refused = isinstance(answer, Outdated)
-            self._post((answer, ENGINE.node))
+            self._put_in_inbox((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
         position, batch_stamp = self._position, decode_stamp(frame.batch)
@@ -275,7 +277,7 @@ class JetStreamLink:
                 except (NatsError, OSError) as error:
                     self.ignored["engine silent"] += 1
                     if isinstance(error, NotFoundError):
-                        self._request_errors[operation] = NO_STREAM.format(self._engine.stream)
+                        self._request_errors[operation] = NO_STREAM.format(self._jetstream_config.stream)
                     else:
                         self._request_errors[operation] = getattr(error, "description", None) or str(error)
                     await asyncio.sleep(PAUSE_S)

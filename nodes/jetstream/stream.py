@@ -62,11 +62,11 @@ class LogStream:
     ) -> None:
         self.name = engine.stream
         self.replicas = 1
-        self._engine = engine
+        self._jetstream_config = engine
         self._client_name = client_name
         self._on_error = on_error
         self.nats = Client()
-        self._js = self.nats.jetstream(timeout=ANSWER_S)
+        self._jetstream = self.nats.jetstream(timeout=ANSWER_S)
 
     async def connect(self, on_reconnected: Callable[[], Awaitable[None]] | None = None) -> None:
         """Connect to NATS with a new client, which reconnects automatically until `wait_closed` returns.
@@ -74,7 +74,7 @@ class LogStream:
         Raise ConfigError if the credentials are unreadable, or if the NATS server is too old or its `max_payload` is
         too small for the largest batch.
         """
-        engine = self._engine
+        engine = self._jetstream_config
         options: dict[str, Any] = {} if engine.credentials is None else dict(read_credentials(engine.credentials))
         if engine.ca is not None:
             options["tls"] = ssl.create_default_context(cafile=engine.ca)
@@ -98,7 +98,7 @@ class LogStream:
             with suppress(OSError):
                 await client.close()
             raise
-        self.nats, self._js = client, client.jetstream(timeout=ANSWER_S)
+        self.nats, self._jetstream = client, client.jetstream(timeout=ANSWER_S)
 
     async def wait_closed(self) -> None:
         """Wait until the client has closed permanently, as it does after most errors that the NATS server sends."""
@@ -128,7 +128,7 @@ class LogStream:
     async def create(self) -> None:
         """Create the stream with the required settings."""
         config: dict[str, Any] = {"name": self.name, "subjects": [f"{self.name}.log"], **REQUIRED}
-        await self._js.add_stream(StreamConfig(**config, num_replicas=self._engine.replicas))
+        await self._jetstream.add_stream(StreamConfig(**config, num_replicas=self._jetstream_config.replicas))
 
     # -- messages
 
@@ -141,7 +141,7 @@ class LogStream:
         headers = {"Nats-Expected-Last-Sequence": str(after)}
         _require_payload(self.nats, len(data) + HEADER_BYTES_MAX)  # NATS closes the connection on an oversized message
         try:
-            await self._js.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
+            await self._jetstream.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
             return True
         except NoStreamResponseError:
             await self.length()  # raises NotFoundError if the stream does not exist
@@ -149,15 +149,15 @@ class LogStream:
         except APIError as error:
             if error.err_code not in WRONG_LAST_SEQUENCE:
                 raise
-        stored_message = await self._at(after + 1)
+        stored_message = await self._message_at(after + 1)
         if stored_message is None and await self.length() >= after:
             raise NatsError("the previous batch is still being stored")
         return stored_message == data
 
-    async def _at(self, position: int) -> bytes | None:
+    async def _message_at(self, position: int) -> bytes | None:
         """Return the message at `position`, read from the stream's leader, or None if there is none."""
         try:
-            return (await self._js.get_msg(self.name, position)).data or b""
+            return (await self._jetstream.get_msg(self.name, position)).data or b""
         except NotFoundError as error:
             if error.err_code == NO_MESSAGE:
                 return None
@@ -168,7 +168,7 @@ class LogStream:
         position, high = START, await self.length()
         while position.position < high:
             middle = (position.position + high + 1) // 2
-            batch_stamp = decode_stamp(await self._at(middle) or b"")
+            batch_stamp = decode_stamp(await self._message_at(middle) or b"")
             if batch_stamp.last_seq <= seq:
                 position = StreamPosition(middle, batch_stamp.last_seq, batch_stamp.hash)
             else:

@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from nodes.keys.file_permissions import KeysUntrusted, owners_of, refuse_untrusted
+from nodes.keys.file_permissions import KeysUntrusted, check_directory_trusted, trusted_owners
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
@@ -17,7 +17,7 @@ from nodes.keys.public_keys import (
     PublicKeys,
     allowed_directory,
     load_allowed,
-    public_name,
+    public_key_file_name,
 )
 
 
@@ -49,12 +49,12 @@ class AllowList:
     """
 
     __slots__ = (
-        "_by_curve",
-        "_by_principal",
         "_directory",
         "_entries",
+        "_keys_by_curve",
+        "_keys_by_principal",
         "_keys_directory",
-        "_newest",
+        "_newest_keys",
         "digests",
         "problems",
         "revoked",
@@ -64,9 +64,9 @@ class AllowList:
         self._keys_directory = directory
         self._directory = allowed_directory(directory)
         self._entries: Mapping[str, _AllowListEntry] = {}
-        self._by_curve: Mapping[bytes, PublicKeys] = {}
-        self._by_principal: Mapping[Principal, Mapping[str, PublicKeys]] = {}
-        self._newest: Mapping[Principal, PublicKeys] = {}
+        self._keys_by_curve: Mapping[bytes, PublicKeys] = {}
+        self._keys_by_principal: Mapping[Principal, Mapping[str, PublicKeys]] = {}
+        self._newest_keys: Mapping[Principal, PublicKeys] = {}
         self.digests: Mapping[str, str] = {}
         """A digest of the allowed keys of each kind of principal, by which machines compare their lists."""
         self.problems: tuple[str, ...] = ()
@@ -81,9 +81,9 @@ class AllowList:
         Without changes, this costs one `stat` per file. Errors are recorded in `problems`, never raised.
         """
         try:
-            owners = owners_of(self._keys_directory)
-            refuse_untrusted(self._keys_directory, owners)
-            self._entries = {name: self._entry(name, version, owners) for name, version in self._file_versions()}
+            owners = trusted_owners(self._keys_directory)
+            check_directory_trusted(self._keys_directory, owners)
+            self._entries = {name: self._load_entry(name, version, owners) for name, version in self._file_versions()}
         except KeysUntrusted as error:
             self.problems = (f"{error}; changes to the allow-list are ignored until then",)
             return False
@@ -104,20 +104,20 @@ class AllowList:
 
     def principal_of(self, curve: bytes) -> Principal | None:
         """Return the principal of a Z85-encoded CURVE key, or None if the key is not allowed."""
-        keys = self._by_curve.get(curve)
+        keys = self._keys_by_curve.get(curve)
         return None if keys is None else keys.principal
 
     def newest(self, principal: Principal) -> PublicKeys | None:
         """Return the principal's newest allowed key, if any. Ties go to the greater fingerprint."""
-        return self._newest.get(principal)
+        return self._newest_keys.get(principal)
 
     def all(self) -> tuple[PublicKeys, ...]:
         """Return all allowed keys, sorted by principal and fingerprint."""
-        return tuple(sorted(self._by_curve.values(), key=lambda key: (key.principal, key.fingerprint)))
+        return tuple(sorted(self._keys_by_curve.values(), key=lambda key: (key.principal, key.fingerprint)))
 
     def is_allowed(self, principal: Principal, fingerprint: str) -> bool:
         """Return whether the principal has an allowed key with this fingerprint."""
-        return fingerprint in self._by_principal.get(principal, {})
+        return fingerprint in self._keys_by_principal.get(principal, {})
 
     def _file_versions(self) -> list[tuple[str, _FileVersion]]:
         with os.scandir(self._directory) as entries:
@@ -126,7 +126,7 @@ class AllowList:
             raise KeysError(f"{self._directory} holds more than {ALLOWED_FILES_MAX} files")
         return sorted((entry.name, _file_version(entry)) for entry in files if not entry.name.startswith("."))
 
-    def _entry(self, name: str, version: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
+    def _load_entry(self, name: str, version: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
         """Return an allow-list file's keys or error, rereading it only if it changed or was invalid before."""
         cached_entry = self._entries.get(name)
         if cached_entry is not None and cached_entry.version == version and isinstance(cached_entry.result, PublicKeys):
@@ -143,16 +143,16 @@ class AllowList:
                 names = ", ".join(str(key.principal) for key in group)
                 problems.append(f"key {group[0].fingerprint} is ignored because it has several principals: {names}")
         self.problems = tuple(problems)
-        if by_curve == self._by_curve:
+        if by_curve == self._keys_by_curve:
             return False
         by_principal: dict[Principal, dict[str, PublicKeys]] = {}
         for key in by_curve.values():
             by_principal.setdefault(key.principal, {})[key.fingerprint] = key
         self.revoked = frozenset(
-            key.principal.kind for curve, key in self._by_curve.items() if by_curve.get(curve) != key
+            key.principal.kind for curve, key in self._keys_by_curve.items() if by_curve.get(curve) != key
         )
-        self._by_curve, self._by_principal = by_curve, by_principal
-        self._newest = {
+        self._keys_by_curve, self._keys_by_principal = by_curve, by_principal
+        self._newest_keys = {
             principal: max(group.values(), key=lambda key: (key.created, key.fingerprint))
             for principal, group in by_principal.items()
         }
@@ -180,5 +180,5 @@ def _load_or_error(path: Path, owners: Collection[int]) -> PublicKeys | str:
         public_keys = load_allowed(path, owners)
     except KeysError as error:
         return str(error)
-    name = public_name(public_keys)
+    name = public_key_file_name(public_keys)
     return public_keys if path.name == name else f"{path} must be named {name}"

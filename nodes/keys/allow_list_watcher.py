@@ -46,7 +46,7 @@ class AllowListWatcher:
     def refresh(self) -> None:
         """Reload the allow-list if it has changed on disk."""
         now_s, previous_state = time.monotonic(), self._directory_state
-        self._directory_state = _state_of(self._allowed_dir)
+        self._directory_state = _directory_version(self._allowed_dir)
         is_unchanged = self._directory_state == previous_state
         if is_unchanged and not self._problems and now_s < self._next_check_s:
             return
@@ -65,7 +65,7 @@ class AllowListWatcher:
         self._problems = self.allow_list.problems
 
 
-def _state_of(directory: Path) -> tuple[int, ...] | None:
+def _directory_version(directory: Path) -> tuple[int, ...] | None:
     try:
         status = directory.stat()
     except OSError:

@@ -30,13 +30,13 @@ class KeysUntrusted(KeysError):
     """Other users could have modified the keys. The message says how to fix the permissions."""
 
 
-def owners_of(directory: Path) -> Collection[int]:
+def trusted_owners(directory: Path) -> Collection[int]:
     """Return the user ids that may own files in the key directory. Raises OSError."""
     uid = os.geteuid()
     return {0, uid} if uid else {0, directory.stat().st_uid}
 
 
-def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int]) -> None:
+def check_not_writable_by_others(path: Path, status: os.stat_result, owners: Collection[int]) -> None:
     """Raise KeysUntrusted if a user other than `owners` can modify the file or directory."""
     if status.st_uid not in owners:
         raise KeysUntrusted(
@@ -50,14 +50,14 @@ def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int
         )
 
 
-def refuse_untrusted(directory: Path, owners: Collection[int]) -> None:
+def check_directory_trusted(directory: Path, owners: Collection[int]) -> None:
     """Raise KeysUntrusted if other users can modify or replace the key directory or its allow-list.
 
     All parent directories are checked too. May also raise OSError.
     """
-    refuse_changeable(directory, directory.stat(), owners)
+    check_not_writable_by_others(directory, directory.stat(), owners)
     with suppress(FileNotFoundError):
-        refuse_changeable(directory / ALLOWED, (directory / ALLOWED).stat(), owners)
+        check_not_writable_by_others(directory / ALLOWED, (directory / ALLOWED).stat(), owners)
     absolute_path = directory.absolute()
     for parent in dict.fromkeys((*absolute_path.parents, *absolute_path.resolve().parents)):
         status = parent.stat()

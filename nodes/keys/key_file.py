@@ -15,7 +15,7 @@ from typing import Final
 
 from es.errors import EsError
 from es.file_descriptors import open_file
-from nodes.config.text_encoding import decoded
+from nodes.config.text_encoding import decode_text
 
 FILE_BYTES_MAX: Final = 4 << 10
 ED25519_BYTES: Final = 32
@@ -44,12 +44,12 @@ class KeysDamaged(KeysError):
     """A key file does not contain valid keys."""
 
 
-def malformed(path: Path, reason: str) -> KeysDamaged:
+def malformed_key_error(path: Path, reason: str) -> KeysDamaged:
     """Return the exception for an invalid key file."""
     return KeysDamaged(f"{path} is not a valid key file: {reason}")
 
 
-def refuse_exposed(path: Path, status: os.stat_result) -> None:
+def check_private(path: Path, status: os.stat_result) -> None:
     """Raise KeysError unless the file or directory belongs to this user and is inaccessible to others.
 
     Root may use files that belong to any user.
@@ -73,29 +73,29 @@ def read(path: Path) -> tuple[os.stat_result, bytes]:
         with os.fdopen(descriptor, "rb") as file:
             status = os.fstat(descriptor)
             if not S_ISREG(status.st_mode):
-                raise malformed(path, "it is not a regular file")
+                raise malformed_key_error(path, "it is not a regular file")
             data = file.read(FILE_BYTES_MAX + 1)
     except FileNotFoundError:
         raise
     except OSError as error:
         raise KeysError(f"{path}: {error.strerror or error}") from None
     if len(data) > FILE_BYTES_MAX:
-        raise malformed(path, f"it is longer than {FILE_BYTES_MAX} bytes")
+        raise malformed_key_error(path, f"it is longer than {FILE_BYTES_MAX} bytes")
     return status, data
 
 
-def strings_in(path: Path, data: bytes) -> Mapping[str, str]:
+def parse_fields(path: Path, data: bytes) -> Mapping[str, str]:
     """Parse a key file into its fields. Raises KeysError, whose message never quotes the file."""
     try:
-        fields = tomllib.loads(decoded(data))
+        fields = tomllib.loads(decode_text(data))
     except (ValueError, RecursionError):  # their messages may quote secrets from the file
-        raise malformed(path, "it is not TOML") from None
+        raise malformed_key_error(path, "it is not TOML") from None
     if not all(isinstance(value, str) for value in fields.values()):
-        raise malformed(path, "every value must be a string")
+        raise malformed_key_error(path, "every value must be a string")
     return fields
 
 
-def z85_decoded(text: bytes) -> bytes:
+def decode_z85(text: bytes) -> bytes:
     """Decode Z85 text. Raises ValueError."""
     return b85decode(text.translate(_B85_OF_Z85))
 
@@ -104,9 +104,9 @@ def z85_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
     """Validate the CURVE key in field `name` and return its 40 Z85 characters. Raises KeysError."""
     text = fields[name].encode()
     with suppress(ValueError):  # a group of five characters can overflow four bytes
-        if _Z85_KEY.fullmatch(text) and z85_decoded(text):
+        if _Z85_KEY.fullmatch(text) and decode_z85(text):
             return text
-    raise malformed(path, f"{name} must be a key in Z85, 40 characters")
+    raise malformed_key_error(path, f"{name} must be a key in Z85, 40 characters")
 
 
 def ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
@@ -116,7 +116,7 @@ def ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
         key = bytes.fromhex(text)
         if len(key) == ED25519_BYTES and key.hex() == text:
             return key
-    raise malformed(path, f"{name} must be a key in hexadecimal, {2 * ED25519_BYTES} digits")
+    raise malformed_key_error(path, f"{name} must be a key in hexadecimal, {2 * ED25519_BYTES} digits")
 
 
 def store(path: Path, fields: Mapping[str, str], *, directory_mode: int, mode: int) -> None:
@@ -132,7 +132,7 @@ def store(path: Path, fields: Mapping[str, str], *, directory_mode: int, mode: i
         descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             os.fchmod(descriptor, mode)  # regardless of the umask
-            give_to_owner_of(path.parent, descriptor)
+            chown_like_directory(path.parent, descriptor)
             file.writelines(f'{name} = "{value}"\n' for name, value in fields.items())
             file.flush()
             os.fsync(descriptor)
@@ -157,7 +157,7 @@ def make_directory(path: Path, mode: int) -> None:
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         if is_new:
-            give_to_owner_of(path.parent, descriptor)
+            chown_like_directory(path.parent, descriptor)
         os.fchmod(descriptor, mode)
     finally:
         os.close(descriptor)
@@ -165,18 +165,18 @@ def make_directory(path: Path, mode: int) -> None:
         flush_directory(path.parent)
 
 
-def make_mark(path: Path) -> None:
+def create_marker_file(path: Path) -> None:
     """Create an empty file whose existence records a fact, such as a revocation. Raises OSError."""
     make_directory(path.parent, 0o755)
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o644)
     try:
-        give_to_owner_of(path.parent, descriptor)
+        chown_like_directory(path.parent, descriptor)
     finally:
         os.close(descriptor)
     flush_directory(path.parent)
 
 
-def give_to_owner_of(directory: Path, descriptor: int) -> None:
+def chown_like_directory(directory: Path, descriptor: int) -> None:
     """If running as root, assign the open file `descriptor` to the owner of `directory`. Raises OSError."""
     if os.geteuid() == 0:
         owner = directory.stat()

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_file import KeysDamaged
-from nodes.keys.keys_lock import changing
+from nodes.keys.keys_lock import lock_key_directory
 from nodes.keys.principals import WITNESS, Principal, server
 from nodes.keys.public_keys import (
     CREATED_FORMAT,
@@ -29,19 +29,19 @@ from nodes.keys.public_keys import (
     PublicKeys,
     allowed_files,
     file_name,
-    has_revoked,
+    is_principal_revoked,
     new_keys,
     remove_allowed,
     save_allowed,
     save_public,
 )
 from nodes.keys.secret_keys import (
-    exposed_secret,
+    finish_key_change,
     has_secret,
-    legible_fingerprint,
+    load_secret_unchecked,
+    recover_fingerprint,
     save_secret,
     secret_path,
-    settle_secret,
     stage_secret,
 )
 
@@ -64,13 +64,13 @@ class KeyRotation(NamedTuple):
     others: tuple[str, ...]
 
 
-def nodes_of(config: ClusterConfig) -> tuple[Principal, ...]:
+def node_principals(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the principals of a cluster's servers, and of its witness unless the log is kept in NATS."""
     servers = tuple(server(node.name) for node in config.servers)
     return (*servers, WITNESS) if config.engine is None else servers
 
 
-def make_missing(directory: Path, owners: Collection[Principal]) -> None:
+def create_missing_keys(directory: Path, owners: Collection[Principal]) -> None:
     """Create and allow keys for each of the given principals that has none.
 
     A principal is skipped if it:
@@ -81,15 +81,15 @@ def make_missing(directory: Path, owners: Collection[Principal]) -> None:
 
     Raises KeysError or OSError.
     """
-    if not _without_keys(directory, owners):
+    if not _owners_without_keys(directory, owners):
         return
-    with changing(directory):
+    with lock_key_directory(directory):
         allow_list = AllowList(directory)
-        for owner in _without_keys(directory, owners):
+        for owner in _owners_without_keys(directory, owners):
             _create_keys(directory, owner, allow_list)
 
 
-def not_let_in(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
+def without_allowed_key(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
     """Return the principals that have no allowed key on this host. Processes that depend on them wait."""
     allow_list = AllowList(directory)
     return tuple(owner for owner in owners if allow_list.newest(owner) is None)
@@ -101,7 +101,7 @@ def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
     If `let_in` is False, the key is not added to the local allow-list; its public file is stored for copying to other
     hosts.
     """
-    with changing(directory):
+    with lock_key_directory(directory):
         if has_secret(directory, owner):
             path = secret_path(directory, owner)
             raise KeysError(f"{owner} already has keys in {path}; use `aulario keys rotate` to replace them")
@@ -113,7 +113,7 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
 
     The old key is revoked unless `keep_old` is set, in which case copies of it on other hosts keep working.
     """
-    with changing(directory):
+    with lock_key_directory(directory):
         old_fingerprint = _current_fingerprint(directory, owner)
         public_keys = _create_keys(directory, owner, AllowList(directory))
         revoked_keys = () if keep_old or old_fingerprint is None else remove_allowed(directory, owner, old_fingerprint)
@@ -128,7 +128,7 @@ def allow_key(directory: Path, public_keys: PublicKeys) -> tuple[str, ...]:
 
     Raises OSError or KeysError, the latter also if the key already belongs to another principal.
     """
-    with changing(directory):
+    with lock_key_directory(directory):
         holder = AllowList(directory).principal_of(public_keys.curve)
         if holder not in (None, public_keys.principal):
             raise KeysError(
@@ -148,18 +148,18 @@ def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = Non
     """
     if not directory.exists():
         return ()
-    with changing(directory):
-        settle_secret(directory, owner)
+    with lock_key_directory(directory):
+        finish_key_change(directory, owner)
         return remove_allowed(directory, owner, fingerprint)
 
 
-def _without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
+def _owners_without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
     allowed_names = {name for name, _ in allowed_files(directory)}
     unique = dict.fromkeys(owners)
     missing_owners = [
         owner for owner in unique if file_name(owner) not in allowed_names and not has_secret(directory, owner)
     ]
-    return [owner for owner in missing_owners if not has_revoked(directory, owner)]
+    return [owner for owner in missing_owners if not is_principal_revoked(directory, owner)]
 
 
 def _allowed_fingerprints(directory: Path, owner: Principal) -> tuple[str, ...]:
@@ -172,28 +172,28 @@ def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
     Return None if the key file is damaged and the key cannot be identified.
     """
     try:
-        return exposed_secret(directory, owner).public.fingerprint
+        return load_secret_unchecked(directory, owner).public.fingerprint
     except KeysDamaged:
         candidates = _allowed_fingerprints(directory, owner)
-        return legible_fingerprint(directory, owner) or (candidates[0] if len(candidates) == 1 else None)
+        return recover_fingerprint(directory, owner) or (candidates[0] if len(candidates) == 1 else None)
 
 
 def _create_keys(directory: Path, owner: Principal, allow_list: AllowList, *, let_in: bool = True) -> PublicKeys:
-    keys = new_keys(owner, created_after(allow_list.newest(owner)))
+    keys = new_keys(owner, next_creation_time(allow_list.newest(owner)))
     if not let_in:
         save_public(directory, keys.public)
         save_secret(directory, keys)
         return keys.public
-    settle_secret(directory, owner)
+    finish_key_change(directory, owner)
     stage_secret(directory, keys)
     try:
         save_allowed(directory, keys.public)  # the commit point: the owner and its peers switch to the new key
     finally:
-        settle_secret(directory, owner)
+        finish_key_change(directory, owner)
     return keys.public
 
 
-def created_after(newest: PublicKeys | None) -> str:
+def next_creation_time(newest: PublicKeys | None) -> str:
     """Return the creation time for a new key: now, but at least one second after the newest existing key.
 
     Peers use the newest key, so the order must hold even if the clock was set back.

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Final
 
 from nodes.keys.allow_list import AllowList
-from nodes.keys.key_file import store, strings_in
-from nodes.keys.key_management import allow_key, created_after, revoke_keys
+from nodes.keys.key_file import parse_fields, store
+from nodes.keys.key_management import allow_key, next_creation_time, revoke_keys
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import PublicKeys, new_keys
 from nodes.keys.secret_keys import save_secret
@@ -26,7 +26,7 @@ def create_machine_keys(directory: Path, owners: Iterable[Principal], allow_list
     """Store new secret keys in the key directory of another machine, and return their public keys."""
     public_keys = []
     for owner in owners:
-        keys = new_keys(owner, created_after(allow_list.newest(owner)))
+        keys = new_keys(owner, next_creation_time(allow_list.newest(owner)))
         save_secret(directory, keys)
         public_keys.append(keys.public)
     return public_keys
@@ -36,7 +36,7 @@ def recorded_fingerprints(directory: Path, machine: str = "*") -> set[str]:
     """Return the fingerprints of a machine's keys, or by default those of all machines."""
     fingerprints: set[str] = set()
     for path in (directory / MACHINES).glob(f"{machine}.toml"):
-        fingerprints.update(strings_in(path, path.read_bytes()))
+        fingerprints.update(parse_fields(path, path.read_bytes()))
     return fingerprints
 
 

@@ -25,17 +25,17 @@ from shlex import quote
 from stat import S_IWOTH
 from typing import Final, NamedTuple
 
-from nodes.keys.file_permissions import ALLOWED, refuse_changeable
+from nodes.keys.file_permissions import ALLOWED, check_not_writable_by_others
 from nodes.keys.key_file import (
     ED25519_BYTES,
+    create_marker_file,
+    decode_z85,
     ed25519_key,
     flush_directory,
-    make_mark,
-    malformed,
+    malformed_key_error,
+    parse_fields,
     read,
     store,
-    strings_in,
-    z85_decoded,
     z85_key,
 )
 from nodes.keys.key_file import KeysError as KeysError
@@ -79,7 +79,7 @@ class PublicKeys(NamedTuple):
     @property
     def fingerprint(self) -> str:
         """The first 16 hexadecimal digits of the SHA-256 of the decoded CURVE key."""
-        return fingerprint_of(z85_decoded(self.curve))
+        return fingerprint_of(decode_z85(self.curve))
 
 
 class SecretKeys(NamedTuple):
@@ -132,7 +132,7 @@ def owner_of(name: str, kinds: Kinds) -> Principal | None:
     return None
 
 
-def public_name(public_keys: PublicKeys) -> str:
+def public_key_file_name(public_keys: PublicKeys) -> str:
     """Return the file name that a public key must have in the allow-list."""
     return f"{file_name(public_keys.principal)}.{public_keys.fingerprint}.toml"
 
@@ -174,7 +174,7 @@ def load_allowed(path: Path, owners: Collection[int]) -> PublicKeys:
     Raises KeysError if the file is missing, invalid, or writable by users other than `owners`.
     """
     status, data = _read_public(path)
-    refuse_changeable(path, status, owners)
+    check_not_writable_by_others(path, status, owners)
     return _parse_public(path, data)
 
 
@@ -186,16 +186,16 @@ def _read_public(path: Path) -> tuple[os.stat_result, bytes]:
 
 
 def _parse_public(path: Path, data: bytes, kinds: Kinds | None = None) -> PublicKeys:
-    fields = strings_in(path, data)
+    fields = parse_fields(path, data)
     if "curve_secret" in fields:
         raise KeysError(f"{path} contains a secret key, which must not be shared; use the public key file instead")
-    check_names(path, fields, "curve_public", "signing_public")
+    check_field_names(path, fields, "curve_public", "signing_public")
     owner = principal_in(path, fields, kinds)
     signing = ed25519_key(path, fields, "signing_public") if owner.kind == SIGNING_KIND else None
     return PublicKeys(owner, z85_key(path, fields, "curve_public"), signing, fields["created"])
 
 
-def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
+def check_field_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
     """Raise KeysError unless a key file has exactly the fields `principal`, `created` and those listed in `keys`.
 
     The last of `keys` is expected only for servers.
@@ -203,7 +203,7 @@ def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
     has_signing_key = fields.get("principal", "").startswith(f"{SIGNING_KIND}:")
     expected_keys = {"principal", "created", *(keys if has_signing_key else keys[:-1])}
     if fields.keys() != expected_keys:
-        raise malformed(path, f"it must have {', '.join(sorted(expected_keys))} and nothing else")
+        raise malformed_key_error(path, f"it must have {', '.join(sorted(expected_keys))} and nothing else")
 
 
 def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = None) -> Principal:
@@ -211,11 +211,11 @@ def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = No
     try:
         owner = principal(fields["principal"], kinds)
     except ValueError as error:
-        raise malformed(path, str(error)) from None
+        raise malformed_key_error(path, str(error)) from None
     with suppress(ValueError):
         if datetime.fromisoformat(fields["created"]).strftime(CREATED_FORMAT) == fields["created"]:
             return owner
-    raise malformed(path, "created must be a time such as 2026-01-31T12:00:00Z")
+    raise malformed_key_error(path, "created must be a time such as 2026-01-31T12:00:00Z")
 
 
 def _signing_public_key(seed: bytes) -> bytes:
@@ -229,7 +229,7 @@ def _signing_public_key(seed: bytes) -> bytes:
 
 def save_allowed(directory: Path, public_keys: PublicKeys) -> None:
     """Add a key to the allow-list. Raises KeysError if the list is full, or OSError."""
-    allowed_dir, name = allowed_directory(directory), public_name(public_keys)
+    allowed_dir, name = allowed_directory(directory), public_key_file_name(public_keys)
     with suppress(FileNotFoundError):
         names = os.listdir(allowed_dir)
         if len(names) >= ALLOWED_FILES_MAX and name not in names:
@@ -242,7 +242,7 @@ def save_allowed(directory: Path, public_keys: PublicKeys) -> None:
 
 def save_public(directory: Path, public_keys: PublicKeys) -> None:
     """Store a public key for copying to other hosts, without allowing it on this one. Raises OSError."""
-    _store_public(public_directory(directory) / public_name(public_keys), public_keys)
+    _store_public(public_directory(directory) / public_key_file_name(public_keys), public_keys)
 
 
 def remove_allowed(directory: Path, principal: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
@@ -254,7 +254,7 @@ def remove_allowed(directory: Path, principal: Principal, fingerprint: str | Non
     current = tuple(key for owner, key in allowed_files(directory) if owner == name)
     removed = tuple(key for key in current if fingerprint in (None, key))
     if removed and removed == current:
-        make_mark(revoked_directory(directory) / name)
+        create_marker_file(revoked_directory(directory) / name)
     for key in removed:
         (allowed_dir / f"{name}.{key}.toml").unlink(missing_ok=True)
     if removed:
@@ -262,7 +262,7 @@ def remove_allowed(directory: Path, principal: Principal, fingerprint: str | Non
     return removed
 
 
-def has_revoked(directory: Path, principal: Principal) -> bool:
+def is_principal_revoked(directory: Path, principal: Principal) -> bool:
     """Return whether the principal's last key was revoked on this host and none has been allowed since."""
     return (revoked_directory(directory) / file_name(principal)).exists()
 

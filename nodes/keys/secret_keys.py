@@ -19,18 +19,18 @@ from typing import Final, NamedTuple
 
 import zmq
 
-from nodes.keys.file_permissions import owners_of, refuse_untrusted
+from nodes.keys.file_permissions import check_directory_trusted, trusted_owners
 from nodes.keys.key_file import (
     KeysDamaged,
     KeysError,
+    check_private,
+    decode_z85,
     ed25519_key,
     flush_directory,
-    malformed,
+    malformed_key_error,
+    parse_fields,
     read,
-    refuse_exposed,
     store,
-    strings_in,
-    z85_decoded,
     z85_key,
 )
 from nodes.keys.principals import Kinds, Principal
@@ -40,12 +40,12 @@ from nodes.keys.public_keys import (
     SecretBytes,
     SecretKeys,
     allowed_directory,
-    check_names,
+    check_field_names,
     file_name,
     fingerprint_of,
     owner_of,
     principal_in,
-    public_name,
+    public_key_file_name,
 )
 
 State = tuple[tuple[int, int] | None, ...]
@@ -84,8 +84,8 @@ def load_secret(directory: Path, principal: Principal) -> SecretKeys:
     """
     path = secret_directory(directory)
     try:
-        refuse_exposed(path, path.stat())
-        refuse_untrusted(directory, owners_of(directory))
+        check_private(path, path.stat())
+        check_directory_trusted(directory, trusted_owners(directory))
     except FileNotFoundError:
         raise _missing_key_error(directory, principal) from None
     except OSError as error:
@@ -93,7 +93,7 @@ def load_secret(directory: Path, principal: Principal) -> SecretKeys:
     return _load_current(directory, principal, private=True)
 
 
-def exposed_secret(directory: Path, principal: Principal) -> SecretKeys:
+def load_secret_unchecked(directory: Path, principal: Principal) -> SecretKeys:
     """Load the principal's secret keys without checking permissions, only to display or revoke them.
 
     Raises KeysDamaged if the file is invalid, and KeysError for other failures.
@@ -101,17 +101,17 @@ def exposed_secret(directory: Path, principal: Principal) -> SecretKeys:
     return _load_current(directory, principal, private=False)
 
 
-def legible_fingerprint(directory: Path, principal: Principal) -> str | None:
+def recover_fingerprint(directory: Path, principal: Principal) -> str | None:
     """Recover the public key's fingerprint from a damaged secret key file, or return None."""
     with suppress(KeysError, OSError):
         path = secret_path(directory, principal)
         if match := _PUBLIC_KEY_LINE.search(read(path)[1]):
             curve = z85_key(path, {"curve_public": match[1].decode()}, "curve_public")
-            return fingerprint_of(z85_decoded(curve))
+            return fingerprint_of(decode_z85(curve))
     return None
 
 
-def secret_state(directory: Path, principal: Principal) -> State:
+def secret_file_version(directory: Path, principal: Principal) -> State:
     """Return a value that changes whenever the principal's current or staged secret key file changes.
 
     Which of the two files is in effect also depends on the allow-list.
@@ -126,7 +126,7 @@ def has_secret(directory: Path, principal: Principal) -> bool:
     try:
         path.lstat()
     except FileNotFoundError:
-        return _allowed_staged(directory, path) is not None
+        return _load_staged_if_allowed(directory, path) is not None
     return True
 
 
@@ -145,11 +145,11 @@ def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
         path = secret_directory(directory) / name
         public_keys, problem = None, None
         try:
-            staged = _allowed_staged(directory, path)
-            public_keys = (staged.keys if staged is not None else _secret_fields(path, read(path)[1])).public
+            staged = _load_staged_if_allowed(directory, path)
+            public_keys = (staged.keys if staged is not None else _parse_secret(path, read(path)[1])).public
             if path != secret_path(directory, public_keys.principal):
                 raise KeysError(f"{path} must be named {secret_path(directory, public_keys.principal).name}")
-            refuse_exposed(path.parent, path.parent.stat())
+            check_private(path.parent, path.parent.stat())
             _load_current(directory, public_keys.principal, private=True)
         except FileNotFoundError as error:
             if name not in names:
@@ -163,19 +163,19 @@ def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
 
 def _load_current(directory: Path, principal: Principal, *, private: bool) -> SecretKeys:
     path = secret_path(directory, principal)
-    staged = _allowed_staged(directory, path)
+    staged = _load_staged_if_allowed(directory, path)
     if staged is not None and staged.keys.principal == principal:
         if private:
-            refuse_exposed(_staged_path(path), staged.status)
+            check_private(_staged_path(path), staged.status)
         return staged.keys
     try:
         status, data = read(path)
     except FileNotFoundError:
         raise _missing_key_error(directory, principal) from None
     if private:
-        refuse_exposed(path, status)
+        check_private(path, status)
     try:
-        keys = _secret_fields(path, data)
+        keys = _parse_secret(path, data)
     except KeysDamaged as error:
         raise KeysDamaged(f"{error}{_repair_hint(principal)}") from None
     if keys.principal != principal:
@@ -183,13 +183,13 @@ def _load_current(directory: Path, principal: Principal, *, private: bool) -> Se
     return keys
 
 
-def _secret_fields(path: Path, data: bytes) -> SecretKeys:
-    fields = strings_in(path, data)
-    check_names(path, fields, "curve_public", "curve_secret", "signing_seed")
+def _parse_secret(path: Path, data: bytes) -> SecretKeys:
+    fields = parse_fields(path, data)
+    check_field_names(path, fields, "curve_public", "curve_secret", "signing_seed")
     owner = principal_in(path, fields)
     public, secret = z85_key(path, fields, "curve_public"), z85_key(path, fields, "curve_secret")
     if zmq.curve_public(secret) != public:
-        raise malformed(path, "curve_public does not match curve_secret")
+        raise malformed_key_error(path, "curve_public does not match curve_secret")
     seed = SecretBytes(ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNING_KIND else None
     return SecretKeys(owner, public, SecretBytes(secret), seed, fields["created"])
 
@@ -225,14 +225,14 @@ def stage_secret(directory: Path, keys: SecretKeys) -> None:
     _store(_staged_path(secret_path(directory, keys.principal)), keys)
 
 
-def settle_secret(directory: Path, principal: Principal) -> None:
+def finish_key_change(directory: Path, principal: Principal) -> None:
     """Complete or roll back a key change, including one left unfinished by a killed process.
 
     Staged keys replace the current ones if their public key is allowed, and are deleted otherwise. Raises OSError.
     """
     path = secret_path(directory, principal)
     staged = _staged_path(path)
-    if _allowed_staged(directory, path) is not None:
+    if _load_staged_if_allowed(directory, path) is not None:
         staged.replace(path)
     else:
         try:
@@ -272,11 +272,11 @@ class _StagedKeys(NamedTuple):
     keys: SecretKeys
 
 
-def _allowed_staged(directory: Path, path: Path) -> _StagedKeys | None:
+def _load_staged_if_allowed(directory: Path, path: Path) -> _StagedKeys | None:
     """Return the pending replacement for a secret key file if its public key is allowed, otherwise None."""
     with suppress(FileNotFoundError, KeysError):
         status, data = read(_staged_path(path))
-        keys = _secret_fields(path, data)
-        if (allowed_directory(directory) / public_name(keys.public)).exists():
+        keys = _parse_secret(path, data)
+        if (allowed_directory(directory) / public_key_file_name(keys.public)).exists():
             return _StagedKeys(status, keys)
     return None

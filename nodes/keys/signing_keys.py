@@ -7,7 +7,7 @@ from pathlib import Path
 from nodes.keys import principals
 from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import KeysError
-from nodes.keys.secret_keys import State, load_secret, secret_state
+from nodes.keys.secret_keys import State, load_secret, secret_file_version
 from nodes.process.logs import logger
 
 
@@ -22,27 +22,27 @@ class SigningKeys:
         self._directory = directory
         self._server_name = own
         self._allow_list = AllowList(directory)
-        self._public = self._public_keys()
-        self._secret_state = self._state()
+        self._keys_by_server = self._load_public_keys()
+        self._secret_version = self._read_secret_version()
         self.seed = self._load()
 
-    def of(self, node: str) -> tuple[bytes, ...]:
+    def public_keys_of(self, node: str) -> tuple[bytes, ...]:
         """Return the raw public keys on the allow-list that verify a server's checkpoints."""
-        return self._public.get(node, ())
+        return self._keys_by_server.get(node, ())
 
     def refresh(self) -> bool:
         """Reload changed keys from disk. Return True if this server's own signing key changed."""
         is_changed = self._allow_list.refresh()
         if is_changed:
-            self._public = self._public_keys()
-        state = self._state()
-        if state == self._secret_state and not is_changed:
+            self._keys_by_server = self._load_public_keys()
+        state = self._read_secret_version()
+        if state == self._secret_version and not is_changed:
             return False
-        self._secret_state = state
+        self._secret_version = state
         previous_seed, self.seed = self.seed, self._load()
         return self.seed != previous_seed
 
-    def _public_keys(self) -> dict[str, tuple[bytes, ...]]:
+    def _load_public_keys(self) -> dict[str, tuple[bytes, ...]]:
         keys_by_server: dict[str, tuple[bytes, ...]] = {}
         for public_keys in self._allow_list.all():
             if public_keys.signing is not None:
@@ -61,5 +61,9 @@ class SigningKeys:
             logger().warning("could not load the signing key; checkpoints will not be signed", why=str(error))
             return None
 
-    def _state(self) -> State:
-        return () if self._server_name is None else secret_state(self._directory, principals.server(self._server_name))
+    def _read_secret_version(self) -> State:
+        return (
+            ()
+            if self._server_name is None
+            else secret_file_version(self._directory, principals.server(self._server_name))
+        )

@@ -58,19 +58,19 @@ JSON = "application/json"
 _NOT_ALLOWED = b"only GET and HEAD are answered here\n"
 
 
-def _always() -> bool:
+def _always_true() -> bool:
     return True
 
 
-def _never() -> bool:
+def _always_false() -> bool:
     return False
 
 
-def _no_backup(_lag_events: int | None) -> bool:
+def _never_a_backup(_lag_events: int | None) -> bool:
     return False
 
 
-def registry_of(*collectors: Collector) -> CollectorRegistry:
+def build_registry(*collectors: Collector) -> CollectorRegistry:
     """Return a registry with `collectors` and the standard process metrics (memory, CPU time, open files)."""
     registry = CollectorRegistry()
     ProcessCollector(registry=registry)
@@ -123,22 +123,22 @@ class HttpExporter:
         *,
         status: Callable[[], Mapping[str, Any]],
         registry: CollectorRegistry,
-        ready: Callable[[], bool] = _always,
-        live: Callable[[], bool] = _always,
-        primary: Callable[[], bool] = _never,
-        backup: Callable[[int | None], bool] = _no_backup,
+        ready: Callable[[], bool] = _always_true,
+        live: Callable[[], bool] = _always_true,
+        primary: Callable[[], bool] = _always_false,
+        backup: Callable[[int | None], bool] = _never_a_backup,
         documents: Mapping[str, Callable[[], bytes]] = MappingProxyType({}),
     ) -> None:
         self.documents = documents
-        self._status = status
+        self._get_status = status
         self._version = version()
         self._metrics = _SharedMetrics(registry)
-        self._ready = ready
-        self._live = live
-        self._primary = primary
-        self._backup = backup
+        self._is_ready = ready
+        self._is_live = live
+        self._is_primary = primary
+        self._is_backup = backup
         try:
-            self._server = _ExporterServer((host, port), _handler_of(self))
+            self._server = _ExporterServer((host, port), _make_handler_class(self))
         except OSError as error:
             raise BindFailed(f"cannot serve HTTP on {host}:{port}: {error.strerror or error}") from None
         self.url = f"http://{host}:{self._server.server_address[1]}"
@@ -162,27 +162,27 @@ class HttpExporter:
             case "/metrics":
                 return HTTPStatus.OK, CONTENT_TYPE_LATEST, self._metrics.text()
             case "/status":
-                status = {**self._status(), "version": self._version}
+                status = {**self._get_status(), "version": self._version}
                 return HTTPStatus.OK, JSON, json.dumps(status, ensure_ascii=False, default=str).encode()
             case "/livez":
-                return _check_result(self._live())
+                return _health_response(self._is_live())
             case "/readyz":
-                return _check_result(self._ready())
+                return _health_response(self._is_ready())
             case "/primary":
-                return _check_result(self._primary())
+                return _health_response(self._is_primary())
             case "/backup":
-                return self._answer_backup(query["lag"][-1] if "lag" in query else None)
+                return self._answer_backup_check(query["lag"][-1] if "lag" in query else None)
         if parts.path in self.documents:
             return HTTPStatus.OK, JSON, self.documents[parts.path]()
         return HTTPStatus.NOT_FOUND, TEXT, b"no such endpoint\n"
 
-    def _answer_backup(self, lag: str | None) -> Answer:
+    def _answer_backup_check(self, lag: str | None) -> Answer:
         if lag is not None and not (lag.isascii() and lag.isdigit() and len(lag) <= 18):
             return HTTPStatus.BAD_REQUEST, TEXT, b"lag must be a whole number of events\n"
-        return _check_result(self._backup(None if lag is None else int(lag)))
+        return _health_response(self._is_backup(None if lag is None else int(lag)))
 
 
-def _check_result(passed: bool) -> Answer:
+def _health_response(passed: bool) -> Answer:
     if passed:
         return HTTPStatus.OK, TEXT, b"ok\n"
     return HTTPStatus.SERVICE_UNAVAILABLE, TEXT, b"no\n"
@@ -216,7 +216,7 @@ class _BoundedRequestReader(io.RawIOBase):
         return count
 
 
-def _handler_of(exporter: HttpExporter) -> type[BaseHTTPRequestHandler]:
+def _make_handler_class(exporter: HttpExporter) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
         """Handle one request per connection."""
 
@@ -278,7 +278,7 @@ class _ExporterServer(ThreadingHTTPServer):
     request_queue_size = 64
 
     def __init__(self, address: tuple[str, int], handler: type[BaseHTTPRequestHandler]) -> None:
-        self._slots = BoundedSemaphore(CONNECTIONS_MAX)
+        self._connection_slots = BoundedSemaphore(CONNECTIONS_MAX)
         self._is_closing = False
         super().__init__(address, handler)
 
@@ -301,13 +301,13 @@ class _ExporterServer(ThreadingHTTPServer):
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
         """Handle one connection, or close it if there are too many."""
-        if not self._slots.acquire(blocking=False):
+        if not self._connection_slots.acquire(blocking=False):
             self.shutdown_request(request)
             return
         try:
             super().process_request_thread(request, client_address)
         finally:
-            self._slots.release()
+            self._connection_slots.release()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         """Print the exception to stderr, unless the client just disconnected."""

@@ -11,7 +11,7 @@ from pathlib import Path
 from nodes.process.parent_death import die_with_parent
 
 
-def detach_from(parent_pid: int, keep: int | None = None) -> None:
+def detach_from_parent(parent_pid: int, keep: int | None = None) -> None:
     """Release what the child inherited, except standard output, standard error and the descriptor `keep`."""
     gc.disable()  # a collection would copy every page, and could finalize the parent's objects
     signal.set_wakeup_fd(-1)

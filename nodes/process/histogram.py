@@ -34,11 +34,11 @@ class Histogram:
     Exported values are divided by `per_unit`; the default converts microseconds to seconds.
     """
 
-    __slots__ = ("_bounds", "_counts", "_per_unit", "_sum")
+    __slots__ = ("_bounds", "_counts", "_sum", "_unit_divisor")
 
     def __init__(self, bounds: Sequence[int], per_unit: float = 1e6) -> None:
         self._bounds = bounds
-        self._per_unit = per_unit
+        self._unit_divisor = per_unit
         self._counts = [0] * (len(bounds) + 1)
         self._sum = 0
 
@@ -53,10 +53,10 @@ class Histogram:
         buckets: list[tuple[str, float]] = []
         for bound, count in zip((*self._bounds, None), self._counts, strict=True):
             total += count
-            buckets.append(("+Inf" if bound is None else str(bound / self._per_unit), total))
+            buckets.append(("+Inf" if bound is None else str(bound / self._unit_divisor), total))
         return buckets
 
     @property
     def sum(self) -> float:
         """The sum of all observations, in the exported unit."""
-        return self._sum / self._per_unit
+        return self._sum / self._unit_divisor

@@ -45,7 +45,7 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
     if log_file is not None:
         stream = TextIOWrapper(BufferedWriter(_LogFile(log_file, "a")), "utf-8", line_buffering=True)
     is_terminal = log_file is None and stream.isatty()
-    structlog = _structlog(is_terminal)
+    structlog = _import_structlog(is_terminal)
     renderer: Any = (
         structlog.dev.ConsoleRenderer(colors="NO_COLOR" not in os.environ, timestamp_key="ts")
         if is_terminal
@@ -70,7 +70,7 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
     return stream
 
 
-def _structlog(is_terminal: bool) -> Any:
+def _import_structlog(is_terminal: bool) -> Any:
     """Import structlog, preventing it from importing rich unless the output is for a terminal.
 
     structlog needs rich only for terminal tracebacks, and rich takes 5 MB and more import time than structlog itself.

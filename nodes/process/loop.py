@@ -92,19 +92,19 @@ class Loop:
         self._epoll = select.epoll()
         self._on_ready: dict[Socket | int, Callable[[ClockReading], None]] = {}
         self._sources: dict[int, Socket | int] = {}
-        self._events: dict[Socket, int] = {}
+        self._poll_flags: dict[Socket, int] = {}
         """The events that each socket is polled for."""
         self._always_polled_sockets: dict[Socket, int] = {}
         self._sockets_to_recheck: dict[Socket, int] = {}
-        """The subsets of `_events` to poll in every iteration, and in the next one only (see `_wait`)."""
+        """The subsets of `_poll_flags` to poll in every iteration, and in the next one only (see `_wait`)."""
         self._stopping = False
         self.ended_well = False
         """Whether `run` returned without an error."""
         self._previous_handlers: dict[signal.Signals, Any] = {}
         self._signal_callbacks: dict[int, Callable[[ClockReading], None]] = {}
         self._pending_signals: deque[int] = deque()
-        self._wake_read, self._wake_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
-        self.register(self._wake_read, self._drain_wakeups)
+        self._wakeup_read_fd, self._wakeup_write_fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self.register(self._wakeup_read_fd, self._drain_wakeups)
 
     def register(
         self,
@@ -127,7 +127,7 @@ class Loop:
         self._on_ready[source] = on_ready
         if not isinstance(source, int):
             events = int(zmq.POLLIN | zmq.POLLOUT if until_writable else zmq.POLLIN)
-            self._events[source] = events
+            self._poll_flags[source] = events
             (self._always_polled_sockets if not reports_use and can_send(source) else self._sockets_to_recheck)[
                 source
             ] = events
@@ -135,7 +135,7 @@ class Loop:
     def poll_again(self, sockets: Iterable[Socket]) -> None:
         """Poll these registered sockets in the next iteration, because they may have been used since the last one."""
         for socket in sockets:
-            self._sockets_to_recheck[socket] = self._events[socket]
+            self._sockets_to_recheck[socket] = self._poll_flags[socket]
 
     def unregister(self, source: Socket | int) -> None:
         """Stop polling a source. Call this before closing it."""
@@ -143,7 +143,7 @@ class Loop:
         self._epoll.unregister(fd)
         del self._sources[fd], self._on_ready[source]
         if not isinstance(source, int):
-            for sockets in (self._events, self._always_polled_sockets, self._sockets_to_recheck):
+            for sockets in (self._poll_flags, self._always_polled_sockets, self._sockets_to_recheck):
                 sockets.pop(source, None)
 
     def run(self, participant: LoopParticipant) -> None:
@@ -196,20 +196,20 @@ class Loop:
             if isinstance(source, int):
                 descriptors.append(source)
             elif source not in ready_flags:
-                changed.append((source, self._events[source]))
+                changed.append((source, self._poll_flags[source]))
         if changed:
             ready_flags.update(zmq_poll(changed, 0))
         self._sockets_to_recheck.clear()
         for socket in ready_flags:
             if socket not in self._always_polled_sockets:
-                self._sockets_to_recheck[socket] = self._events[socket]
+                self._sockets_to_recheck[socket] = self._poll_flags[socket]
         return [*ready_flags, *descriptors]
 
     def stop(self) -> None:
         """Make `run` return after this iteration. Safe from any thread or signal handler, but not after `close`."""
         self._stopping = True
         try:
-            os.write(self._wake_write, b"\0")
+            os.write(self._wakeup_write_fd, b"\0")
         except BlockingIOError:
             return  # the pipe is full, so a wake-up is already pending
 
@@ -220,7 +220,7 @@ class Loop:
 
     def stop_on_signals(self) -> None:
         """Stop the loop cleanly on SIGTERM and SIGINT. Call this from the main thread."""
-        signal.set_wakeup_fd(self._wake_write, warn_on_full_buffer=False)
+        signal.set_wakeup_fd(self._wakeup_write_fd, warn_on_full_buffer=False)
         for number in (signal.SIGTERM, signal.SIGINT):
             self._previous_handlers[number] = signal.signal(number, self._on_signal)
 
@@ -242,8 +242,8 @@ class Loop:
         for number, handler in self._previous_handlers.items():
             signal.signal(number, handler)
         self._epoll.close()
-        os.close(self._wake_read)
-        os.close(self._wake_write)
+        os.close(self._wakeup_read_fd)
+        os.close(self._wakeup_write_fd)
 
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
         self._stopping = True
@@ -252,7 +252,7 @@ class Loop:
         self._pending_signals.append(number)
 
     def _drain_wakeups(self, now: ClockReading) -> None:
-        os.read(self._wake_read, 4_096)
+        os.read(self._wakeup_read_fd, 4_096)
 
 
 def can_send(socket: Socket) -> bool:

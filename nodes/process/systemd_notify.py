@@ -25,11 +25,11 @@ class Watchdog:
     """Send keep-alive pings to systemd's watchdog at half of its timeout."""
 
     def __init__(self) -> None:
-        self._every_us = WATCHDOG_US // 2
-        self._next_us = 0
+        self._interval_us = WATCHDOG_US // 2
+        self._next_ping_us = 0
 
     def on_turn(self, now: ClockReading) -> None:
         """Send a ping if one is due. Call this at least once per second."""
-        if self._every_us and now.boot_us >= self._next_us:
-            self._next_us = now.boot_us + self._every_us
+        if self._interval_us and now.boot_us >= self._next_ping_us:
+            self._next_ping_us = now.boot_us + self._interval_us
             notify(WATCHDOG=1)

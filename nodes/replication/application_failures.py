@@ -38,7 +38,7 @@ class FailureReporter(Collector):
 
     def __init__(self, steps: Sequence[str] = (*FAILED_STEPS, FRONTEND)) -> None:
         self._counts = dict.fromkeys(steps, 0)
-        self._logged_us: deque[int] = deque(maxlen=LINES_PER_SECOND)
+        self._recent_log_times_us: deque[int] = deque(maxlen=LINES_PER_SECOND)
         self._suppressed_count = 0
 
     def report(self, failure: ApplicationFailed, now: ClockReading) -> None:
@@ -46,7 +46,7 @@ class FailureReporter(Collector):
         message = "application failed; nothing was recorded"
         self._record(failure.step, message, now, application=failure.application, error=failure.message)
 
-    def contain(self, error: Exception, now: ClockReading) -> None:
+    def report_or_raise(self, error: Exception, now: ClockReading) -> None:
         """Count and log an exception of a front end. Raise it instead if the log or the disk has failed."""
         is_disk_failure = isinstance(error, OSError) and error.errno in DISK_REFUSES
         if is_disk_failure or isinstance(error, LogError | Halted | UnknownEvent):
@@ -56,10 +56,13 @@ class FailureReporter(Collector):
     def _record(self, step: str, message: str, now: ClockReading, **fields: str) -> None:
         """Count a failure and log it. `suppressed` in the line is the number of failures skipped before it."""
         self._counts[step] += 1
-        if len(self._logged_us) == LINES_PER_SECOND and now.boot_us - self._logged_us[0] < SECOND_US:
+        if (
+            len(self._recent_log_times_us) == LINES_PER_SECOND
+            and now.boot_us - self._recent_log_times_us[0] < SECOND_US
+        ):
             self._suppressed_count += 1
             return
-        self._logged_us.append(now.boot_us)
+        self._recent_log_times_us.append(now.boot_us)
         logger().error(message, step=step, **fields, suppressed=self._suppressed_count)
         self._suppressed_count = 0
 

@@ -57,7 +57,7 @@ class ClientSockets:
 
     def publish(self, now: ClockReading) -> None:
         """Send the heartbeats that are due."""
-        for heartbeat in self._heartbeats.due(now):
+        for heartbeat in self._heartbeats.due_heartbeats(now):
             try:
                 self._heartbeat_listener.socket.send(heartbeat, zmq.NOBLOCK)
             except zmq.Again:

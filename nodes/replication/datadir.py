@@ -87,7 +87,7 @@ def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
     members: list[Member | None] = []
     for server in config.servers:
         try:
-            members.append(_empty_log_of(config, server))
+            members.append(_ensure_empty_log(config, server))
         except left_to_server:
             members.append(None)
     if config.engine is not None or _stored_register(config, path) is not None:
@@ -105,7 +105,7 @@ def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
 
     Raises WrongCluster, or errors of the log and the file system.
     """
-    _empty_log_of(config, server)
+    _ensure_empty_log(config, server)
 
 
 def initialise_witness(config: ClusterConfig) -> None:
@@ -148,7 +148,7 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
     try:
         verify_in_child(server.data, from_seq, on_progress=lambda seq: logger().info(READING, seq=seq))
     except LogDamaged as damage:
-        raise with_advice(damage, server) from None
+        raise with_rebuild_advice(damage, server) from None
     log = LmdbLog.open(server.data)
     identity = log.identity
     if (identity.cluster_id, identity.node) != (config.cluster_id, server.name):
@@ -157,7 +157,7 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
             f"{server.data} belongs to server {identity.node!r} of cluster {identity.cluster_id!r}, "
             f"not to {server.name!r} of {config.cluster_id!r}"
         )
-    if config.engine is None and is_engines(log):
+    if config.engine is None and is_external_log_copy(log):
         log.close()
         reason = (
             f"is missing, but {server.data} is a copy of a log kept in NATS JetStream; restore the [engine] section"
@@ -166,13 +166,13 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
     return log
 
 
-def is_engines(log: LmdbLog) -> bool:
+def is_external_log_copy(log: LmdbLog) -> bool:
     """Return whether this log is a local copy of one kept in an external system, such as NATS JetStream."""
     register = log.record(REGISTER)
     return register is not None and ENGINE in unpack_register(register).in_sync
 
 
-def with_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
+def with_rebuild_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
     """Return the error with instructions for rebuilding the server's log appended."""
     return LogDamaged(
         f"{damage}; {REBUILD_CONDITION}, run "
@@ -197,7 +197,7 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
             server.data.rename(backup_path)
         finally:
             lock.release()
-        _empty_log_of(config, server)
+        _ensure_empty_log(config, server)
         return backup_path
     return None
 
@@ -213,7 +213,7 @@ class RegisterRebuildResult(NamedTuple):
     absent: tuple[str, ...]
 
 
-def save_known(server: ServerConfig, witness_data: Path) -> None:
+def export_registers(server: ServerConfig, witness_data: Path) -> None:
     """Export a stopped server's membership records (registers), so that another machine can run `rebuild_witness`.
 
     They are written to `witness_data`. Raises LogInUse, LogMissing, LogDamaged, LogWriteFailed or OSError.
@@ -231,8 +231,8 @@ def save_known(server: ServerConfig, witness_data: Path) -> None:
         log.close()
 
 
-def known_servers(witness_data: Path) -> list[str]:
-    """Return the names of the servers whose membership records `save_known` has saved."""
+def exported_register_servers(witness_data: Path) -> list[str]:
+    """Return the names of the servers whose membership records `export_registers` has saved."""
     return sorted(path.name for path in (witness_data / KNOWN).iterdir())
 
 
@@ -242,12 +242,12 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     This is needed if it is missing, damaged or older than theirs (replication rule R10).
 
     An existing register is moved aside, or left unchanged if it is the newest one available. Every server that may have
-    changed the newest register must be stopped, and either its unmodified data directory or its output of `save_known`
+    changed the newest register must be stopped, and either its unmodified data directory or its output of `export_registers`
     must be on this machine.
 
     Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer or OSError.
     """
-    local_knowledge = dict(entry for server in config.servers for entry in _known_by(config, server))
+    local_knowledge = dict(entry for server in config.servers for entry in _register_copies_of(config, server))
     absent = tuple(
         server.name for server in config.servers if server.name not in {member.node for member in local_knowledge}
     )
@@ -263,7 +263,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
         if stored_register is not None and (
             newest is None or stored_register.epoch > newest.epoch or stored_register == newest
         ):
-            _delete_known(config)
+            _delete_exported_registers(config)
             return RegisterRebuildResult(False, absent)
         if newest is None:
             raise RegisterMissing(
@@ -276,22 +276,22 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
                 "`aulario backup --final` on a remaining server, and restore that backup"
             )
         registers = (stored_register, *(log_knowledge.register for log_knowledge in local_knowledge.values()))
-        register = _seeded([candidate for candidate in registers if candidate is not None])
+        register = _register_from_copies([candidate for candidate in registers if candidate is not None])
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
         witness_state_file.create(path, register.pack())
-        _delete_known(config)
+        _delete_exported_registers(config)
         return RegisterRebuildResult(True, absent)
     finally:
         lock.release()
 
 
-def _delete_known(config: ClusterConfig) -> None:
-    """Delete the membership records saved by `save_known`, so that a later rebuild cannot use outdated ones."""
+def _delete_exported_registers(config: ClusterConfig) -> None:
+    """Delete the membership records saved by `export_registers`, so that a later rebuild cannot use outdated ones."""
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
 
 
-def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
+def _register_copies_of(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
     """Yield the server's identity and its copies of the membership record, if they are on this machine."""
     saved_path = config.witness.data / KNOWN / server.name
     try:
@@ -316,14 +316,14 @@ def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
     return register
 
 
-def _seeded(registers: Collection[Register]) -> Register:
+def _register_from_copies(registers: Collection[Register]) -> Register:
     try:
         return rebuild_register(registers)
     except ValueError as error:
         raise RegistersDiffer(f"{error}: keep every data directory as it is, and compare the logs") from None
 
 
-def _empty_log_of(config: ClusterConfig, server: ServerConfig) -> Member | None:
+def _ensure_empty_log(config: ClusterConfig, server: ServerConfig) -> Member | None:
     """Create the server's log if it is missing. Return its identity, or None if it has events or is damaged."""
     try:
         log = LmdbLog.open(server.data, readonly=True)

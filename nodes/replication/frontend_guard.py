@@ -39,11 +39,11 @@ class _TrackedList(list[T]):
         self._iterators.append(iterator)
         return iterator
 
-    def release(self) -> None:
+    def drop_iterators(self) -> None:
         """Break the reference cycle with unfinished iterators, because the event loop freezes surviving objects."""
         self._iterators.clear()
 
-    def unread(self) -> list[T]:
+    def unread_items(self) -> list[T]:
         """Return the items that no iterator has reached. Without an iterator, any item may have been read by index."""
         count = min(map(length_hint, self._iterators), default=0)
         if count == len(self):  # the failure came before the first item, so another attempt would fail too
@@ -57,17 +57,17 @@ class FrontendGuard:
     def __init__(self, frontend: ApplicationFrontend, replica: Replica, failures: FailureReporter) -> None:
         self._frontend = frontend
         self._replica = replica
-        self._failures = failures
+        self._failure_reporter = failures
         self._failing_since_us: dict[str, int] = {}
         """When each periodic method began to fail. A successful call removes its entry."""
 
-    def contain(self, error: Exception, now: ClockReading) -> None:
+    def report_or_raise(self, error: Exception, now: ClockReading) -> None:
         """Log and count an exception that the caller has caught, or raise if the server must stop."""
         if self._replica.failure is not None:
             raise self._replica.failure
         if error.__traceback__ is not None and error.__traceback__.tb_frame.f_globals is globals():
             error.__traceback__ = error.__traceback__.tb_next  # report the application's line, not this module's
-        self._failures.contain(error, now)
+        self._failure_reporter.report_or_raise(error, now)
 
     def on_ready(self, now: ClockReading) -> None:
         """Let the front end read messages. Those after a failed one stay in the socket for the next iteration."""
@@ -76,7 +76,7 @@ class FrontendGuard:
         try:
             self._frontend.on_ready(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            self.contain(error, now)
+            self.report_or_raise(error, now)
             if listener.reads == reads:
                 next(listener.messages(1), None)  # an unread message would wake the loop forever
 
@@ -89,10 +89,10 @@ class FrontendGuard:
                 self._frontend.on_answers(SendAnswers(effect.batch, effect.copies, answers, effect.sealed_us), now)
                 return
             except Exception as error:  # noqa: BLE001 - application code can raise anything
-                self.contain(error, now)
-                remaining_answers = answers.unread()
+                self.report_or_raise(error, now)
+                remaining_answers = answers.unread_items()
             finally:
-                answers.release()
+                answers.drop_iterators()
 
     def on_committed(self, committed: Sequence[Batch], now: ClockReading) -> None:
         """Deliver committed batches. After a failure, continue with the next batch."""
@@ -102,16 +102,16 @@ class FrontendGuard:
                 self._frontend.on_committed(batches)
                 return
             except Exception as error:  # noqa: BLE001 - application code can raise anything
-                self.contain(error, now)
-                committed = batches.unread()
+                self.report_or_raise(error, now)
+                committed = batches.unread_items()
             finally:
-                batches.release()
+                batches.drop_iterators()
 
     def admit(self, now: ClockReading) -> None:
         try:
             self._frontend.admit(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            self._contain_periodic("admit", error, now)
+            self._handle_periodic_failure("admit", error, now)
         else:
             self._failing_since_us.pop("admit", None)
         if self._replica.failure is not None:  # the front end caught it; the open batch must not be written
@@ -121,7 +121,7 @@ class FrontendGuard:
         try:
             self._frontend.on_turn(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            self._contain_periodic("on_turn", error, now)
+            self._handle_periodic_failure("on_turn", error, now)
         else:
             self._failing_since_us.pop("on_turn", None)
 
@@ -130,14 +130,14 @@ class FrontendGuard:
         try:
             due_us = self._frontend.deadline()
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            self._contain_periodic("deadline", error, read_clock())
+            self._handle_periodic_failure("deadline", error, read_clock())
             return None
         self._failing_since_us.pop("deadline", None)
         return due_us
 
-    def _contain_periodic(self, method: str, error: Exception, now: ClockReading) -> None:
+    def _handle_periodic_failure(self, method: str, error: Exception, now: ClockReading) -> None:
         since_us = self._failing_since_us.setdefault(method, now.boot_us)
         if now.boot_us - since_us >= STUCK_US:
             error.add_note(f"the front end's {method}() has failed in every call for {STUCK_US // 1_000_000} seconds")
             raise error
-        self.contain(error, now)
+        self.report_or_raise(error, now)

@@ -71,43 +71,43 @@ def decode_node_beat(frame: bytes) -> ServerHeartbeat | None:
     """Decode a `NODE` heartbeat, or return None if the frame is not a valid one. Never raises."""
     if len(frame) > BEAT_BYTES_MAX or not frame.startswith(NODE_TOPIC):
         return None
-    return _parse_beat(frame)
+    return _parse_heartbeat(frame)
 
 
 @lru_cache(maxsize=BEATS_KEPT)
-def _parse_beat(frame: bytes) -> ServerHeartbeat | None:
+def _parse_heartbeat(frame: bytes) -> ServerHeartbeat | None:
     """Parse a heartbeat. The result is cached, because all faculties in a process receive the same frames."""
     try:
         fields = json.loads(frame[len(NODE_TOPIC) :].decode())
         heartbeat = ServerHeartbeat(
-            node=_text(fields["node"]),
-            role=_text(fields["role"]),
-            epoch=_number(fields["epoch"]),
-            seq=_number(fields["seq"]),
+            node=_check_text(fields["node"]),
+            role=_check_text(fields["role"]),
+            epoch=_check_number(fields["epoch"]),
+            seq=_check_number(fields["seq"]),
             active=fields["active"],
-            requests=_text(fields["requests"]),
-            in_sync=tuple(map(_text, _list(fields["in_sync"]))),
-            waits_for=_text(fields["waits_for"]) if "waits_for" in fields else None,
+            requests=_check_text(fields["requests"]),
+            in_sync=tuple(map(_check_text, _check_list(fields["in_sync"]))),
+            waits_for=_check_text(fields["waits_for"]) if "waits_for" in fields else None,
         )
     except (ValueError, TypeError, KeyError, RecursionError):
         return None
     return heartbeat if type(heartbeat.active) is bool else None
 
 
-def _text(value: Any) -> str:
+def _check_text(value: Any) -> str:
     if type(value) is str and len(value) <= TEXT_CHARS_MAX:
         value.encode()  # raises ValueError for a lone surrogate, which a JSON escape can produce
         return value
     raise ValueError("expected a string")
 
 
-def _list(value: Any) -> list[Any]:
+def _check_list(value: Any) -> list[Any]:
     if type(value) is list and len(value) <= _SERVERS_MAX:
         return value
     raise ValueError("expected a list")
 
 
-def _number(value: Any) -> int:
+def _check_number(value: Any) -> int:
     if type(value) is int and 0 <= value <= _NUMBER_MAX:
         return value
     raise ValueError("expected a non-negative integer")

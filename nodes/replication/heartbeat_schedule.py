@@ -30,35 +30,35 @@ class HeartbeatSchedule:
         passive_us: int | None = None,
     ) -> None:
         self._name = name
-        self._requests = requests
+        self._requests_endpoint = requests
         self._replica = replica
         self._interval_us = interval_us
-        self._passive_us = interval_us if passive_us is None else passive_us
+        self._passive_interval_us = interval_us if passive_us is None else passive_us
         self._is_central = is_central
         self.next_us = 0
         """When the next heartbeat is due, in µs since boot."""
         self._next_alive_us = 0
 
-    def hasten(self) -> None:
+    def make_due_now(self) -> None:
         """Make the next heartbeat due immediately, for example after a role change."""
         self.next_us = 0
 
-    def due(self, now: ClockReading) -> list[bytes]:
+    def due_heartbeats(self, now: ClockReading) -> list[bytes]:
         """Return the encoded heartbeats that are due now."""
         if now.boot_us < self.next_us:
             return []
         replica = self._replica
-        self.next_us = now.next_multiple_us(self._interval_us if replica.active else self._passive_us)
+        self.next_us = now.next_multiple_us(self._interval_us if replica.active else self._passive_interval_us)
         if replica.active and not replica.may_send_heartbeats(now):
             return []  # R9: while its disk hangs, an active server must appear dead
-        heartbeat = self._beat(now)
+        heartbeat = self._build_heartbeat(now)
         frames = [encode_node_beat(heartbeat)]
         if heartbeat.active and now.boot_us >= self._next_alive_us:
             self._next_alive_us = now.boot_us + ALIVE_US
             frames.append(encode_alive_beat(heartbeat, is_central=self._is_central))
         return frames
 
-    def _beat(self, now: ClockReading) -> ServerHeartbeat:
+    def _build_heartbeat(self, now: ClockReading) -> ServerHeartbeat:
         replica = self._replica
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"
@@ -71,7 +71,7 @@ class HeartbeatSchedule:
             epoch=node.epoch,
             seq=seq,
             active=replica.active,
-            requests=self._requests,
+            requests=self._requests_endpoint,
             in_sync=in_sync,
             waits_for=waits_for,
         )

@@ -23,7 +23,7 @@ QUEUE_MAX = 512
 """The maximum number of queued writes. The replica never requests nearly as many."""
 
 
-def merged(writes: Sequence[LogWrite]) -> LogWrite:
+def merge_writes(writes: Sequence[LogWrite]) -> LogWrite:
     """Merge several log writes into an equivalent single one. Only the first may truncate the log."""
     if len(writes) == 1:
         return writes[0]
@@ -39,12 +39,12 @@ def merged(writes: Sequence[LogWrite]) -> LogWrite:
 
 
 class LogWriter:
-    """Perform all writes to one log. `ready_fd` becomes readable when `finished` has a new result."""
+    """Perform all writes to one log. `ready_fd` becomes readable when `last_durable_serial` has a new result."""
 
     def __init__(self, log: EventLog, quarantine: Path, observe_seconds: Callable[[float], None]) -> None:
         self._log = log
-        self._quarantine = quarantine
-        self._observe_seconds = observe_seconds
+        self._quarantine_directory = quarantine
+        self._observe_write_seconds = observe_seconds
         self._queue: SimpleQueue[PersistWrite | None] = SimpleQueue()
         """The writes to perform. None stops the thread."""
         self._finished_serial = 0
@@ -58,7 +58,7 @@ class LogWriter:
         assert self._queue.qsize() < QUEUE_MAX, "the replica exceeded the write queue limit"
         self._queue.put(persist)
 
-    def finished(self) -> int:
+    def last_durable_serial(self) -> int:
         """Return the serial number of the last durable write. Raises LogWriteFailed if a write failed."""
         with suppress(BlockingIOError):  # the notification was already consumed
             os.eventfd_read(self.ready_fd)
@@ -74,7 +74,7 @@ class LogWriter:
             os.close(self.ready_fd)
 
     def _run(self) -> None:
-        for group in self._groups():
+        for group in self._next_write_groups():
             try:
                 self._write(group)
                 self._finished_serial = group[-1].serial
@@ -86,7 +86,7 @@ class LogWriter:
             if self._failure is not None:
                 return
 
-    def _groups(self) -> Iterator[list[PersistWrite]]:
+    def _next_write_groups(self) -> Iterator[list[PersistWrite]]:
         """Wait for writes until `close` is called, and yield them in groups that can be merged into one.
 
         A write that truncates the log starts a new group, because the batches that it removes must be on disk first.
@@ -104,12 +104,12 @@ class LogWriter:
             yield group
 
     def _write(self, group: Sequence[PersistWrite]) -> None:
-        write = merged([persist.write for persist in group])
+        write = merge_writes([persist.write for persist in group])
         if write.truncate_after is not None:
             self._export_suffix(write.truncate_after)
         started_s = time.perf_counter()
         self._log.write(write)
-        self._observe_seconds(time.perf_counter() - started_s)
+        self._observe_write_seconds(time.perf_counter() - started_s)
 
     def _export_suffix(self, seq: int) -> None:
         """Save the batches after event `seq` to a file for inspection before they are truncated (replication rule R8).
@@ -120,12 +120,14 @@ class LogWriter:
         if not suffix:
             return
         try:
-            self._quarantine.mkdir(mode=0o700, exist_ok=True)
-            path = self._quarantine / f"divergent-after-{seq}-{time.time_ns()}.batches"
+            self._quarantine_directory.mkdir(mode=0o700, exist_ok=True)
+            path = self._quarantine_directory / f"divergent-after-{seq}-{time.time_ns()}.batches"
             with path.open("xb") as file:
                 for data in suffix:
                     file.write(len(data).to_bytes(4, "big") + data)
                 file.flush()
                 os.fsync(file.fileno())
         except OSError as error:
-            raise LogWriteFailed(f"could not save divergent batches in {self._quarantine}: {error}") from error
+            raise LogWriteFailed(
+                f"could not save divergent batches in {self._quarantine_directory}: {error}"
+            ) from error

@@ -37,7 +37,7 @@ the request.
 _STABLE_ROLES: Final = (Role.LEADING, Role.FOLLOWING)
 
 
-def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
+def ignored_messages_metric(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
     """Build the metric `rsm_ignored_total` (dropped messages by reason), which every process exports."""
     family = CounterMetricFamily("rsm_ignored", "Messages and requests refused or dropped, by reason.", labels=["why"])
     for reason, count in counts:
@@ -57,33 +57,33 @@ class ReplicaMetrics(Collector):
     ) -> None:
         self._node = node
         self._replica = replica
-        self._log_bytes = log_bytes
+        self._get_log_bytes = log_bytes
         self._directory = directory
-        self._fsync = Histogram(DISK_BOUNDS_US)
-        self._commit = Histogram(DISK_BOUNDS_US)
-        self._batch = Histogram(BATCH_BOUNDS, per_unit=1)
-        self._phases = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in PHASES}
-        self._failovers = dict.fromkeys(FAILOVER_KINDS, 0)
+        self._fsync_latency = Histogram(DISK_BOUNDS_US)
+        self._commit_latency = Histogram(DISK_BOUNDS_US)
+        self._batch_sizes = Histogram(BATCH_BOUNDS, per_unit=1)
+        self._failover_phases = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in PHASES}
+        self._failover_counts = dict.fromkeys(FAILOVER_KINDS, 0)
         self.recent_failovers = RecentFailovers(replica)
         self._role_changed_us = now.wall_us
         self._serving_since_us: int | None = None
-        self._replayed_us: int | None = None
+        self._replay_duration_us: int | None = None
         self.ignored_by: Sequence[Callable[[], Mapping[str, int]]] = ()
 
     # -- recording
 
     def observe_fsync(self, seconds: float) -> None:
         """Record the duration of one log write. Only the writer's thread may call this."""
-        self._fsync.observe(int(seconds * 1e6))
+        self._fsync_latency.observe(int(seconds * 1e6))
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         """Update the metrics when replies are sent to clients, for a committed batch or for reads."""
         if effect.batch is not None:
-            self._commit.observe(now.boot_us - effect.sealed_us)
-            self._batch.observe(len(effect.batch.entries))
+            self._commit_latency.observe(now.boot_us - effect.sealed_us)
+            self._batch_sizes.observe(len(effect.batch.entries))
         if self._serving_since_us is not None:
             requested_us = now.boot_us if effect.batch is None else effect.sealed_us
-            self._phases["first_reply"].observe(now.boot_us - max(self._serving_since_us, requested_us))
+            self._failover_phases["first_reply"].observe(now.boot_us - max(self._serving_since_us, requested_us))
             self._serving_since_us = None
 
     def on_role(self, change: RoleChanged, now: ClockReading) -> None:
@@ -94,17 +94,17 @@ class ReplicaMetrics(Collector):
         promotion = self._replica.last_promotion_attempt
         if change.after is not Role.LEADING or promotion.cause not in FAILOVER_KINDS:
             return
-        self._failovers[promotion.cause] += 1
+        self._failover_counts[promotion.cause] += 1
         if promotion.cause == "failover":
-            self._phases["detect"].observe(promotion.silence_us)
-            self._phases["promote"].observe(now.boot_us - promotion.began_us)
+            self._failover_phases["detect"].observe(promotion.silence_us)
+            self._failover_phases["promote"].observe(now.boot_us - promotion.began_us)
             self._serving_since_us = now.boot_us
 
     def on_turn(self, now: ClockReading) -> None:
         """Stop exporting old failovers, and note when the replay at startup has applied all committed events."""
         self.recent_failovers.expire(now)
-        if self._replayed_us is None and not self._replica.node.has_unapplied_commits:
-            self._replayed_us = now.boot_us - self._replica.started_us
+        if self._replay_duration_us is None and not self._replica.node.has_unapplied_commits:
+            self._replay_duration_us = now.boot_us - self._replica.started_us
 
     # -- collecting
 
@@ -168,17 +168,21 @@ class ReplicaMetrics(Collector):
             "How long the primary's oldest uncommitted batch has waited; 0 if there is none.",
             waiting_us / 1e6,
         )
-        yield self._gauge("rsm_log_bytes", "Total size of the batches in the log.", self._log_bytes())
+        yield self._gauge("rsm_log_bytes", "Total size of the batches in the log.", self._get_log_bytes())
         disk = os.statvfs(self._directory)
         yield self._gauge("rsm_disk_bytes", "Size of the disk that the log is on.", disk.f_blocks * disk.f_frsize)
         yield self._gauge("rsm_disk_free_bytes", "Free space on the log's disk.", disk.f_bavail * disk.f_frsize)
-        replayed_us = self._replayed_us
+        replayed_us = self._replay_duration_us
         so_far_us = read_clock().boot_us - self._replica.started_us if replayed_us is None else replayed_us
         yield self._gauge("rsm_replay_seconds", "Time spent replaying the log at startup.", so_far_us / 1e6)
         for name, help_, histogram in (
-            ("rsm_fsync_seconds", "Time of one durable write of the log.", self._fsync),
-            ("rsm_commit_seconds", "Time from sealing a batch of requests until every copy has it.", self._commit),
-            ("rsm_batch_events", "Events per batch with client requests.", self._batch),
+            ("rsm_fsync_seconds", "Time of one durable write of the log.", self._fsync_latency),
+            (
+                "rsm_commit_seconds",
+                "Time from sealing a batch of requests until every copy has it.",
+                self._commit_latency,
+            ),
+            ("rsm_batch_events", "Events per batch with client requests.", self._batch_sizes),
         ):
             yield HistogramMetricFamily(name, help_, buckets=histogram.buckets(), sum_value=histogram.sum)
 
@@ -188,7 +192,7 @@ class ReplicaMetrics(Collector):
             "Times this server became primary, by kind: failover or planned switchover.",
             labels=["kind"],
         )
-        for kind, count in self._failovers.items():
+        for kind, count in self._failover_counts.items():
             failovers.add_metric([kind], count)
         yield failovers
         seconds = HistogramMetricFamily(
@@ -198,7 +202,7 @@ class ReplicaMetrics(Collector):
             "request to its answer).",
             labels=["phase"],
         )
-        for phase, histogram in self._phases.items():
+        for phase, histogram in self._failover_phases.items():
             seconds.add_metric([phase], histogram.buckets(), histogram.sum)
         yield seconds
 
@@ -206,7 +210,7 @@ class ReplicaMetrics(Collector):
         total: Counter[str] = Counter(dict.fromkeys(NODE_WHYS, 0))
         for counts in self.ignored_by:
             total.update(counts())
-        yield ignored_family(total.items())
+        yield ignored_messages_metric(total.items())
         ignored_counts = self._replica.node.ignored
         yield CounterMetricFamily(
             "rsm_stale_epoch",

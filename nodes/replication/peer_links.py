@@ -71,13 +71,13 @@ class PeerLinks:
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
-        self._deliver = deliver
+        self._deliver_to_replica = deliver
         self.ignored: Counter[str] = Counter(dict.fromkeys(LINK_WHYS, 0))
-        self._followers: dict[str, PeerSession] = {}
-        self._names = {server.name for server in config.servers}
-        self._calls = Reconnector(loop, context)
-        self._peers: dict[str, Socket] = {}
-        self._sources: dict[Socket, tuple[str, str]] = {}
+        self._follower_sessions: dict[str, PeerSession] = {}
+        self._server_names = {server.name for server in config.servers}
+        self._reconnector = Reconnector(loop, context)
+        self._peer_sockets: dict[str, Socket] = {}
+        self._socket_targets: dict[Socket, tuple[str, str]] = {}
         """The process and the endpoint to which each outgoing socket connects."""
         self._listeners: list[Listener] = []
         self.open()
@@ -85,25 +85,31 @@ class PeerLinks:
     def open(self) -> None:
         """Bind and connect all sockets. May be called again after `close`."""
         context, server, security = self._context, self._server, self._authenticator.security
-        self._batches = self._door(authorization.BATCHES, sockets.batch_pub(context, server.batches, security))
-        self._beacons = self._door(authorization.BEACONS, sockets.beacon_pub(context, server.beacons, security))
-        self._repair = self._door(
+        self._batch_listener = self._add_listener(
+            authorization.BATCHES, sockets.batch_pub(context, server.batches, security)
+        )
+        self._beacon_listener = self._add_listener(
+            authorization.BEACONS, sockets.beacon_pub(context, server.beacons, security)
+        )
+        self._repair_listener = self._add_listener(
             authorization.REPAIR, sockets.repair_router(context, server.repair, security), self._on_repair
         )
         witness_endpoint = self._config.witness.endpoint
         witness = sockets.witness_dealer(context, witness_endpoint, security)
-        self._peers[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS, witness_endpoint)
+        self._peer_sockets[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS, witness_endpoint)
         for other in self._config.servers:
             if other.name != server.name:
                 peer = principals.server(other.name)
                 repair = sockets.repair_dealer(context, other.repair, peer, security)
-                self._peers[other.name] = self._watch(repair, authorization.REPAIR, peer, other.repair)
+                self._peer_sockets[other.name] = self._watch(repair, authorization.REPAIR, peer, other.repair)
                 batches = sockets.batch_sub(context, other.batches, peer, security)
                 self._watch(batches, authorization.BATCHES, peer, other.batches)
                 beacons = sockets.beacon_sub(context, other.beacons, peer, security)
                 self._watch(beacons, authorization.BEACONS, peer, other.beacons)
 
-    def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Listener:
+    def _add_listener(
+        self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None
+    ) -> Listener:
         listener = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
         self._listeners.append(listener)
         return listener
@@ -114,8 +120,8 @@ class PeerLinks:
         `listener_name` names the listener of `peer` that it uses.
         """
         self._loop.register(source, partial(self._on_ready, source, listener_name, peer))
-        self._calls.keep(source)
-        self._sources[source] = "witness" if peer == principals.WITNESS else f"server-{peer.name}", endpoint
+        self._reconnector.watch_socket(source)
+        self._socket_targets[source] = "witness" if peer == principals.WITNESS else f"server-{peer.name}", endpoint
         return source
 
     def status(self, now: ClockReading) -> dict[str, Any]:
@@ -125,8 +131,8 @@ class PeerLinks:
         """
         unreachable: dict[str, list[str]] = {}
         connected: set[str] = set()
-        for source, (process, endpoint) in self._sources.copy().items():
-            since_us = self._calls.failing_since_us(source)
+        for source, (process, endpoint) in self._socket_targets.copy().items():
+            since_us = self._reconnector.failing_since_us(source)
             if since_us is None:
                 connected.add(process)
             elif now.boot_us - since_us >= UNREACHED_US:
@@ -135,24 +141,24 @@ class PeerLinks:
 
     def tick(self, now: ClockReading) -> None:
         """Reconnect sockets that libzmq has abandoned. Call this several times per second."""
-        self.ignored["called again"] += self._calls.tick(now)
+        self.ignored["called again"] += self._reconnector.tick(now)
 
     def publish(self, effect: PublishFrame) -> None:
         """Publish a batch of events to the other servers."""
-        self._send(self._batches.socket, pack(effect.frame))
+        self._send(self._batch_listener.socket, pack(effect.frame))
 
-    def emit(self, effect: EmitBeacon) -> None:
+    def send_beacon(self, effect: EmitBeacon) -> None:
         """Publish this server's heartbeat (`Beacon`) to the other servers."""
-        self._send(self._beacons.socket, pack(effect.beacon))
+        self._send(self._beacon_listener.socket, pack(effect.beacon))
 
-    def tell(self, effect: SendMessage) -> None:
+    def send_to_peer(self, effect: SendMessage) -> None:
         """Send a message to one server or to the witness."""
         if isinstance(effect.message, TO_FOLLOWER) or self._must_hand_over_by_reply(effect):
-            follower = self._followers.get(effect.node)
-            failure = PEER_GONE if follower is None else self._repair.send(follower, pack(effect.message))
+            follower = self._follower_sessions.get(effect.node)
+            failure = PEER_GONE if follower is None else self._repair_listener.send(follower, pack(effect.message))
             if failure in (PEER_GONE, PEER_FULL):
                 self.ignored["link full" if failure is PEER_FULL else PEER_GONE] += 1
-        elif (peer := self._peers.get(effect.node)) is not None:
+        elif (peer := self._peer_sockets.get(effect.node)) is not None:
             self._send(peer, pack(effect.message))
         else:
             self.ignored[PEER_GONE] += 1
@@ -163,19 +169,22 @@ class PeerLinks:
         A server that has just restarted can be in sync before this server has reconnected to it. The notice is sent
         once, and without it the successor would wait for the failover timeout.
         """
-        if not isinstance(effect.message, Leaving) or effect.node not in self._followers.keys() & self._peers.keys():
+        if (
+            not isinstance(effect.message, Leaving)
+            or effect.node not in self._follower_sessions.keys() & self._peer_sockets.keys()
+        ):
             return False
-        return not self._peers[effect.node].poll(0, zmq.POLLOUT)
+        return not self._peer_sockets[effect.node].poll(0, zmq.POLLOUT)
 
     def close(self) -> None:
         """Close all sockets. Messages sent afterwards are lost."""
-        for source in self._sources:
+        for source in self._socket_targets:
             self._loop.unregister(source)
-            self._calls.drop(source)
+            self._reconnector.unwatch_socket(source)
             source.close()
         for listener in self._listeners:
             listener.close()
-        for opened in (self._sources, self._listeners, self._peers, self._followers):
+        for opened in (self._socket_targets, self._listeners, self._peer_sockets, self._follower_sessions):
             opened.clear()
 
     def _send(self, socket: Socket, frame: bytes) -> None:
@@ -195,33 +204,33 @@ class PeerLinks:
             message = self._read(frames)
             if message is None:
                 continue
-            if authorization.may_say_back(listener_name, peer, message):
-                self._deliver(message, sender, now)
+            if authorization.may_reply(listener_name, peer, message):
+                self._deliver_to_replica(message, sender, now)
             else:
                 self.ignored["not its own"] += 1
 
     def _on_repair(self, _: ClockReading) -> None:
-        received_messages = list(self._repair.messages())
+        received_messages = list(self._repair_listener.messages())
         now = self._loop.clock()
         for incoming_message in received_messages:
             session, message = incoming_message.session, self._read(incoming_message.frames)
             if message is None:
                 continue
-            if session.peer is not None and not authorization.may_say(
+            if session.peer is not None and not authorization.may_send(
                 authorization.REPAIR, session.peer.principal, message
             ):
-                self._repair.refuse(session, IDENTITY, type(message).__name__)
+                self._repair_listener.refuse(session, IDENTITY, type(message).__name__)
                 continue
-            self._remember(session, message)
+            self._remember_follower(session, message)
             sender = session.peer.principal.name if session.peer is not None else sender_of(message) or ""
-            self._deliver(message, sender, now)
+            self._deliver_to_replica(message, sender, now)
 
-    def _remember(self, session: PeerSession, message: Message) -> None:
+    def _remember_follower(self, session: PeerSession, message: Message) -> None:
         """Remember the connection on which a follower last sent a message, so that replies can use it."""
         if not isinstance(message, Ack | BeaconAck | Fetch) or message.cluster_id != self._config.cluster_id:
             return
-        if message.member.node in self._names:
-            self._followers[message.member.node] = session
+        if message.member.node in self._server_names:
+            self._follower_sessions[message.member.node] = session
 
     def _read(self, frames: list[bytes]) -> Message | None:
         if len(frames) != 1:

@@ -37,7 +37,7 @@ from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
 from nodes.keys.signing_keys import SigningKeys
-from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
@@ -52,7 +52,7 @@ from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.peer_links import PeerLinks
 from nodes.replication.replaced_states import ReplacedStateCollector
 from nodes.replication.server_status import ServerStatus
-from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, how_to_refill
+from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, rollback_recovery_advice
 from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.startup_progress import ProgressLogger
 from nodes.transport import authorization, sockets
@@ -92,32 +92,37 @@ class Server:
         self._server_config = server_config
         self._loop = loop
         self._authenticator = authenticator
-        self._checkpoints = CheckpointIssuer(config, server_config, log, keys)
-        self._snapshots = snapshots
+        self._checkpoint_issuer = CheckpointIssuer(config, server_config, log, keys)
+        self._snapshot_manager = snapshots
         replica_args = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
-        self._links: PeerLinks | JetStreamLink
+        self._peer_links: PeerLinks | JetStreamLink
         if config.engine is None:
             self.replica = Replica(*replica_args)
-            self._links = PeerLinks(config, server_config, loop, context, authenticator, self._on_message)
+            self._peer_links = PeerLinks(config, server_config, loop, context, authenticator, self._on_message)
         else:
             from es.external_log.replica import ExternalLogReplica
             from nodes.jetstream.replica_link import JetStreamLink
 
             replica = ExternalLogReplica(
-                *replica_args, rank=config.rank(server_config), copies=1
+                *replica_args, rank=config.primary_rank(server_config), copies=1
             )  # the link sets the true count
-            self.replica, self._links = replica, JetStreamLink(config, server_config, loop, replica, self._on_message)
+            self.replica, self._peer_links = (
+                replica,
+                JetStreamLink(config, server_config, loop, replica, self._on_message),
+            )
         self.metrics = ReplicaMetrics(server_config.name, self.replica, log.bytes_used, server_config.data, now)
-        self._digests = DigestManager(self.replica.node, [server.name for server in config.servers], snapshots.fork)
-        self.digest_metrics = DigestMetrics(server_config.name, self._digests)
+        self._digest_manager = DigestManager(
+            self.replica.node, [server.name for server in config.servers], snapshots.fork_digest_process
+        )
+        self.digest_metrics = DigestMetrics(server_config.name, self._digest_manager)
         self.failures = FailureReporter()
         self._replaced_states = ReplacedStateCollector(self.replica.node)
-        self._writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
+        self._log_writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(FrontendContext(self.replica, loop, context))
-        self._guard = FrontendGuard(self.front, self.replica, self.failures)
-        self.front.contain_failure = self._guard.contain
+        self._frontend_guard = FrontendGuard(self.front, self.replica, self.failures)
+        self.front.contain_failure = self._frontend_guard.report_or_raise
         interval_us = config.timing.hb_interval_ms * 1_000
-        self._heartbeats = HeartbeatSchedule(
+        self._heartbeat_schedule = HeartbeatSchedule(
             server_config.name,
             server_config.requests,
             self.replica,
@@ -126,125 +131,133 @@ class Server:
             passive_us=max(config.timing.hb_liveness // 2, 1) * interval_us,
         )
         self._replica_due_us = now.boot_us
-        self._progress = ProgressLogger(self.replica, now)
-        self._is_ending = False
+        self._progress_logger = ProgressLogger(self.replica, now)
+        self._is_shutting_down = False
         self.status = ServerStatus(
             config,
             server_config,
             replica=self.replica,
-            checkpoints=self._checkpoints,
-            digests=self._digests,
+            checkpoints=self._checkpoint_issuer,
+            digests=self._digest_manager,
             frontend=self.front,
             authenticator=authenticator,
-            links=self._links if isinstance(self._links, PeerLinks) else None,
+            links=self._peer_links if isinstance(self._peer_links, PeerLinks) else None,
         )
-        loop.register(self._writer.ready_fd, self._on_written)
-        self._clients = ClientSockets(
+        loop.register(self._log_writer.ready_fd, self._on_log_written)
+        self._client_sockets = ClientSockets(
             server_config,
             frontend=self.front,
-            heartbeats=self._heartbeats,
+            heartbeats=self._heartbeat_schedule,
             loop=loop,
             context=context,
             authenticator=authenticator,
-            on_ready=self._guard.on_ready,
+            on_ready=self._frontend_guard.on_ready,
         )
-        parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper, self._digests)
+        parts = (
+            self.replica.node,
+            self._peer_links,
+            self._client_sockets,
+            self._checkpoint_issuer.keeper,
+            self._digest_manager,
+        )
         self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
 
     # -- the loop
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `on_turn` must be called."""
-        due_us, front_us = min(self._replica_due_us, self._heartbeats.next_us), self._guard.deadline()
+        due_us, front_us = min(self._replica_due_us, self._heartbeat_schedule.next_us), self._frontend_guard.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
     def on_turn(self, now: ClockReading) -> None:
         """Submit queued requests, write their events as one batch, run timers and send replies."""
-        self._guard.admit(now)
+        self._frontend_guard.admit(now)
         if effects := self.replica.flush(now):
-            self._carry_out(effects, now)
+            self._execute_effects(effects, now)
         self._replica_due_us = self.replica.deadline(now)
         if now.boot_us >= self._replica_due_us:
-            self._carry_out(self.replica.tick(now), now)
+            self._execute_effects(self.replica.tick(now), now)
             self._replica_due_us = self.replica.deadline(now)
-        self._guard.on_turn(now)
-        if now.boot_us >= self._heartbeats.next_us:
+        self._frontend_guard.on_turn(now)
+        if now.boot_us >= self._heartbeat_schedule.next_us:
             self._on_heartbeat(now)
-        if self._is_ending and self.replica.has_left(now):
+        if self._is_shutting_down and self.replica.has_left(now):
             self._loop.stop()
 
     def _on_heartbeat(self, now: ClockReading) -> None:
         """Publish a heartbeat and do the other periodic work."""
-        self._clients.publish(now)
-        self._links.tick(now)
-        self._progress.on_turn(now)
-        self._send(self._checkpoints.on_turn(now, self.replica.node.chain.durable.seq))
-        self._send(self._digests.on_turn(now))
+        self._client_sockets.publish(now)
+        self._peer_links.tick(now)
+        self._progress_logger.on_turn(now)
+        self._send(self._checkpoint_issuer.on_turn(now, self.replica.node.chain.durable.seq))
+        self._send(self._digest_manager.on_turn(now))
         self.metrics.on_turn(now)
         self._replaced_states.on_turn()
-        self._snapshots.on_turn(self.replica.node.commit_seq)
+        self._snapshot_manager.on_turn(self.replica.node.commit_seq)
         if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
             reopen(self._loop, self._close_sockets, self._open_sockets)
 
-    def leave(self, now: ClockReading) -> None:
+    def hand_over_primary(self, now: ClockReading) -> None:
         """Handle SIGUSR1: hand over the primary role, if this server has it, and keep running."""
-        self._carry_out(self.replica.leave(now), now)
+        self._execute_effects(self.replica.leave(now), now)
 
-    def end(self, now: ClockReading) -> None:
+    def begin_shutdown(self, now: ClockReading) -> None:
         """Handle SIGTERM: leave the cluster gracefully. The loop stops once no other node depends on this server."""
-        if not self._is_ending:
-            self._is_ending = True
-            self._carry_out(self.replica.leave(now, ends=True), now)
+        if not self._is_shutting_down:
+            self._is_shutting_down = True
+            self._execute_effects(self.replica.leave(now, ends=True), now)
 
     def _on_message(self, message: Message, sender: str, now: ClockReading) -> None:
         if isinstance(message, Checkpointed):
-            self._send(self._checkpoints.on_message(message, now))
+            self._send(self._checkpoint_issuer.on_message(message, now))
         elif isinstance(message, StateDigest):
-            self._digests.on_message(message)
+            self._digest_manager.on_message(message)
         else:
-            self._carry_out(self.replica.step(message, sender, now), now)
+            self._execute_effects(self.replica.step(message, sender, now), now)
 
-    def _on_written(self, now: ClockReading) -> None:
-        self._carry_out(self.replica.on_persisted(self._writer.finished(), now), now)
+    def _on_log_written(self, now: ClockReading) -> None:
+        self._execute_effects(self.replica.on_persisted(self._log_writer.last_durable_serial(), now), now)
 
     # -- effects
 
-    def _carry_out(self, effects: Sequence[Effect], now: ClockReading) -> None:
+    def _execute_effects(self, effects: Sequence[Effect], now: ClockReading) -> None:
         for effect in effects:
             match effect:
                 case PersistWrite():
-                    self._writer.submit(effect)
+                    self._log_writer.submit(effect)
                 case PublishFrame():
-                    self._links.publish(effect)
+                    self._peer_links.publish(effect)
                 case SendAnswers():
                     self.metrics.on_answers(effect, now)
-                    self._guard.on_answers(effect, now)
+                    self._frontend_guard.on_answers(effect, now)
                 case Committed(batches):
-                    self._guard.on_committed(batches, now)
+                    self._frontend_guard.on_committed(batches, now)
                     self.metrics.recent_failovers.on_committed(batches, now)
                     self.status.recent_epochs.on_committed(batches)
-                    self._checkpoints.on_committed(batches, now)
-                    self._snapshots.on_committed(batches)
+                    self._checkpoint_issuer.on_committed(batches, now)
+                    self._snapshot_manager.on_committed(batches)
                 case SendMessage():
-                    self._links.tell(effect)
+                    self._peer_links.send_to_peer(effect)
                 case EmitBeacon():
-                    self._links.emit(effect)
+                    self._peer_links.send_beacon(effect)
                 case RoleChanged():
-                    self._on_role(effect, now)
+                    self._on_role_change(effect, now)
                 case ApplicationFailed():
                     self.failures.report(effect, now)
                 case Halt("ROLLED_BACK", sentence):
-                    raise Halted(f"{sentence}; {how_to_refill(self._server_config.name, self._server_config.data)}")
+                    raise Halted(
+                        f"{sentence}; {rollback_recovery_advice(self._server_config.name, self._server_config.data)}"
+                    )
                 case Halt(_, sentence):
                     raise Halted(sentence)
 
     def _send(self, messages: Iterable[SendMessage]) -> None:
         for message in messages:
-            self._links.tell(message)
+            self._peer_links.send_to_peer(message)
 
-    def _on_role(self, change: RoleChanged, now: ClockReading) -> None:
+    def _on_role_change(self, change: RoleChanged, now: ClockReading) -> None:
         self.metrics.on_role(change, now)
-        self._heartbeats.hasten()
+        self._heartbeat_schedule.make_due_now()
         logger().info(
             "role changed", before=change.before.value, role=change.after.value, epoch=change.epoch, why=change.reason
         )
@@ -252,12 +265,12 @@ class Server:
     # -- sockets and shutdown
 
     def _open_sockets(self) -> None:
-        self._links.open()
-        self._clients.open()
+        self._peer_links.open()
+        self._client_sockets.open()
 
     def _close_sockets(self) -> None:
-        self._clients.close()
-        self._links.close()
+        self._client_sockets.close()
+        self._peer_links.close()
 
     def close(self) -> None:
         """Sign a final checkpoint of the log, finish pending writes and release all resources.
@@ -266,16 +279,18 @@ class Server:
         """
         now = read_clock()
         if self._loop.ended_well:
-            self._carry_out(self.replica.stop(now), now)
+            self._execute_effects(self.replica.stop(now), now)
         is_halted = self.replica.role is Role.HALTED  # a halted server must not sign its log
-        self._send(self._checkpoints.last(now, 0 if is_halted else self.replica.node.chain.durable.seq))
-        self._loop.unregister(self._writer.ready_fd)
+        self._send(
+            self._checkpoint_issuer.sign_final_checkpoint(now, 0 if is_halted else self.replica.node.chain.durable.seq)
+        )
+        self._loop.unregister(self._log_writer.ready_fd)
         self.front.close()
-        self._digests.close()
-        self._snapshots.close()
-        self._checkpoints.close()
+        self._digest_manager.close()
+        self._snapshot_manager.close()
+        self._checkpoint_issuer.close()
         self._close_sockets()
-        self._writer.close()
+        self._log_writer.close()
 
 
 def run(config: ClusterConfig, name: str, application: Application) -> None:
@@ -304,13 +319,13 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     )
     host, port = http_address(server_config.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
-    loop.on_signal(signal.SIGTERM, server.end)
-    loop.on_signal(signal.SIGUSR1, server.leave)
+    loop.on_signal(signal.SIGTERM, server.begin_shutdown)
+    loop.on_signal(signal.SIGUSR1, server.hand_over_primary)
     exporter = HttpExporter(
         host,
         port,
         status=server.status.describe,
-        registry=registry_of(
+        registry=build_registry(
             server.metrics, server.digest_metrics, server.failures, *server.front.metrics, authenticator.refusals
         ),
         ready=server.status.is_ready,

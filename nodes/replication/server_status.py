@@ -50,7 +50,7 @@ class ServerStatus:
             "name": server.name,
             "pid": os.getpid(),
             "cluster_id": self._config.cluster_id,
-            "key": self._authenticator.key,
+            "key": self._authenticator.key_fingerprint,
             "requests": server.requests,
             "heartbeats": server.heartbeats,
             "data": str(server.data),

@@ -17,7 +17,7 @@ class ProgressLogger:
 
     def __init__(self, replica: Replica, now: ClockReading) -> None:
         self._replica = replica
-        self._next_us = now.boot_us + EVERY_US
+        self._next_report_us = now.boot_us + EVERY_US
         self._logged_seq = 0
         self._is_ready = False
 
@@ -27,9 +27,9 @@ class ProgressLogger:
         if not self._is_ready and not node.has_unapplied_commits:
             self._is_ready = True
             notify(READY=1)
-        if now.boot_us < self._next_us:
+        if now.boot_us < self._next_report_us:
             return
-        self._next_us = now.boot_us + EVERY_US
+        self._next_report_us = now.boot_us + EVERY_US
         reason = replica.blocked_reason(now)
         notify(STATUS=reason or f"follows epoch {node.epoch}")
         if reason is not None:

@@ -22,12 +22,12 @@ from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.digests import process_digests
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
-from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import BOOTSTRAP_FILE, may_bootstrap, register_path
-from nodes.replication.metrics import ignored_family
+from nodes.replication.metrics import ignored_messages_metric
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
@@ -73,12 +73,12 @@ class WitnessProcess(Collector):
     def on_turn(self, now: ClockReading) -> None:
         """Reopen the socket if the keys have changed."""
         if self._authenticator.tick(now):
-            reopen(self._loop, self._close_door, self._open)
+            reopen(self._loop, self._close_listener, self._open)
 
     def close(self) -> None:
         """Write pending checkpoints and close the socket."""
         self.checkpoints.close()
-        self._close_door()
+        self._close_listener()
 
     @property
     def _epoch(self) -> int:
@@ -99,7 +99,7 @@ class WitnessProcess(Collector):
         # A witness that loses this register must report the loss instead of waiting for a new cluster.
         self._path.with_name(BOOTSTRAP_FILE).unlink(missing_ok=True)
 
-    def _close_door(self) -> None:
+    def _close_listener(self) -> None:
         if self._listener is not None:
             self._listener.close()
             self._listener = None
@@ -122,7 +122,7 @@ class WitnessProcess(Collector):
             if message is None:
                 self.core.ignored["malformed"] += 1
                 continue
-            if session.peer is not None and not authorization.may_say(
+            if session.peer is not None and not authorization.may_send(
                 authorization.WITNESS, session.peer.principal, message
             ):
                 self._listener.refuse(session, IDENTITY, type(message).__name__)
@@ -132,9 +132,9 @@ class WitnessProcess(Collector):
             if isinstance(message, Checkpointed):
                 continue
             for effect in self.core.step(message, now.boot_us):
-                self._carry_out(effect, session)
+                self._execute_effect(effect, session)
 
-    def _carry_out(self, effect: WitnessEffect, session: PeerSession) -> None:
+    def _execute_effect(self, effect: WitnessEffect, session: PeerSession) -> None:
         match effect:
             case SaveRegister(register):
                 self._save_register(register)
@@ -166,7 +166,7 @@ class WitnessProcess(Collector):
             "endpoint": self._config.witness.endpoint,
             "data": str(self._config.witness.data),
             "cluster_id": self._config.cluster_id,
-            "key": self._authenticator.key,
+            "key": self._authenticator.key_fingerprint,
             "epoch": self._epoch,
             "primary": None if register is None else register.primary.node,
             "in_sync": [] if register is None else [member.node for member in register.in_sync],
@@ -193,7 +193,7 @@ class WitnessProcess(Collector):
         )
         drop_counts = dict.fromkeys(SHELL_WHYS + WITNESS_WHYS, 0)
         ignored_counts = dict(self.core.ignored) | dict(self.checkpoints.keeper.ignored) | {PEER_GONE: self.undelivered}
-        yield ignored_family((drop_counts | ignored_counts).items())
+        yield ignored_messages_metric((drop_counts | ignored_counts).items())
 
 
 def run(config: ClusterConfig) -> None:
@@ -213,7 +213,7 @@ def run(config: ClusterConfig) -> None:
     shell = WitnessProcess(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
-    exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
+    exporter = HttpExporter(host, port, status=shell.status, registry=build_registry(shell, authenticator.refusals))
     logger().info("witness started", endpoint=config.witness.endpoint, epoch=shell.status()["epoch"])
     run_process(loop, shell, exporter.close, shell.close, authenticator.close, loop.close, context.term, lock.release)
     logger().info("witness stopped")

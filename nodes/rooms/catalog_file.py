@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from projections.rooms.machine import RoomsMachine
 
 
-def rooms_of(config: ClusterConfig) -> RoomsMachine:
+def configured_machine(config: ClusterConfig) -> RoomsMachine:
     """Return an empty state machine with the configured catalog, proposal timeout and terms. Raises ConfigError."""
     from projections.rooms.machine import RoomsMachine
 
@@ -66,13 +66,13 @@ def reservation_note(config: ClusterConfig) -> str | None:
     from nodes.imports.columns import FACULTY, KEPT_FOR
 
     catalog, columns = _read_catalog(config.catalog, _reserving_faculties(config))
-    reserved_count = sum(bool(room.kept_for) for room in catalog.single)
+    reserved_count = sum(bool(room.kept_for) for room in catalog.single_rooms)
     if not reserved_count:
         return None
     title = next(column.title for field in (KEPT_FOR, FACULTY) for column in columns if column.field == field)
     return (
         f"note: the column {title!r} of {config.catalog} reserves {reserved_count} of {catalog.total} rooms for "
-        f"{', '.join(catalog.keepers(catalog.kept))}; to ignore it in new terms, as earlier releases did, set "
+        f"{', '.join(catalog.owning_faculties(catalog.kept))}; to ignore it in new terms, as earlier releases did, set "
         "catalog_reserves_rooms = false"
     )
 

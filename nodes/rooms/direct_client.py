@@ -67,15 +67,15 @@ class DirectClient:
         """The number of results by faculty id and status."""
         self.latencies = Histogram(LEG_BOUNDS_US)
         self.recent_latencies = RecentLatencies()
-        self._positions: deque[tuple[int, int]] = deque(maxlen=POSITIONS_MAX)
+        self._heartbeat_positions: deque[tuple[int, int]] = deque(maxlen=POSITIONS_MAX)
         self.heartbeats: dict[str, tuple[ServerHeartbeat, ClockReading]] = {}
         self.loop, self.context = Loop(), sockets.context()
         self.reconnector = Reconnector(self.loop, self.context)
-        self._silence_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
+        self._heartbeat_timeout_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
         self._channels: dict[int, _FacultyChannel] = {}
         self._subscriptions: list[Socket] = []
         self._inbox: deque[tuple[int, ProgramRequest, Future[Res]]] = deque()
-        self._wakeup = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._maintenance_due_us = 0
         self._thread = Thread(target=self._run, name="direct client", daemon=True)
         self._thread.start()
@@ -85,7 +85,7 @@ class DirectClient:
         result: Future[Res] = Future()
         result.set_running_or_notify_cancel()  # the request may be executed even if its caller stops waiting
         self._inbox.append((faculty_id, request, result))
-        os.eventfd_write(self._wakeup, 1)
+        os.eventfd_write(self._wakeup_fd, 1)
         return result
 
     def close(self) -> None:
@@ -93,28 +93,28 @@ class DirectClient:
         self.loop.stop()
         self._thread.join()
         self.loop.close()
-        os.close(self._wakeup)
+        os.close(self._wakeup_fd)
 
     @property
     def in_flight(self) -> int:
         return sum(channel.core.in_flight for channel in list(self._channels.values()))
 
     @property
-    def follows(self) -> str | None:
+    def active_server(self) -> str | None:
         """The name of the primary, or None while none is known."""
-        oldest_us = read_clock().boot_us - self._silence_us
+        oldest_us = read_clock().boot_us - self._heartbeat_timeout_us
         recent = [heartbeat for heartbeat, arrival in list(self.heartbeats.values()) if arrival.boot_us > oldest_us]
         active = [heartbeat for heartbeat in recent if heartbeat.active]
         return max(active, key=lambda heartbeat: heartbeat.epoch).node if active else None
 
     def first_position_after(self, boot_us: int) -> int | None:
         """Return the last event of a primary's log in its first heartbeat after `boot_us`, or None if there is none."""
-        return next((seq for arrived_us, seq in self._positions.copy() if arrived_us > boot_us), None)
+        return next((seq for arrived_us, seq in self._heartbeat_positions.copy() if arrived_us > boot_us), None)
 
     # -- Methods that run in the client's thread
 
     def _run(self) -> None:
-        self.loop.register(self._wakeup, self._start_requests)
+        self.loop.register(self._wakeup_fd, self._start_requests)
         self._subscribe()
         while not self.loop.is_stopping:
             self.loop.turn(self)
@@ -143,7 +143,7 @@ class DirectClient:
                 self._channels.pop(faculty_id).close(now)
 
     def _start_requests(self, now: ClockReading) -> None:
-        os.eventfd_read(self._wakeup)
+        os.eventfd_read(self._wakeup_fd)
         while self._inbox:
             faculty_id, request, result = self._inbox.popleft()
             if faculty_id not in self._channels:
@@ -161,7 +161,7 @@ class DirectClient:
             servers={server.name: server.requests for server in config.servers},
             retry_us=config.timing.retry_ms * 1_000,
             answer_us=config.timing.answer_ms * 1_000,
-            silence_us=self._silence_us,
+            silence_us=self._heartbeat_timeout_us,
             one_round_trip=True,
         )
 
@@ -170,7 +170,7 @@ class DirectClient:
             peer = principals.server(server.name)
             socket = sockets.heartbeat_sub(self.context, server.heartbeats, NODE_TOPIC, peer, self.security)
             self.loop.register(socket, partial(self._on_heartbeats, server.name, socket))
-            self.reconnector.keep(socket)
+            self.reconnector.watch_socket(socket)
             self._subscriptions.append(socket)
 
     def _on_heartbeats(self, server: str, socket: Socket, now: ClockReading) -> None:
@@ -179,10 +179,12 @@ class DirectClient:
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
             return
         self.heartbeats[server] = heartbeat, now
-        if heartbeat.active and (not self._positions or now.boot_us >= self._positions[-1][0] + MAINTENANCE_US):
-            self._positions.append((now.boot_us, heartbeat.seq))
+        if heartbeat.active and (
+            not self._heartbeat_positions or now.boot_us >= self._heartbeat_positions[-1][0] + MAINTENANCE_US
+        ):
+            self._heartbeat_positions.append((now.boot_us, heartbeat.seq))
         for channel in self._channels.values():
-            channel.execute(channel.core.on_beat(heartbeat, now))
+            channel.execute(channel.core.on_heartbeat(heartbeat, now))
 
     def _disconnect(self, now: ClockReading) -> None:
         while self._channels:
@@ -192,7 +194,7 @@ class DirectClient:
 
     def close_socket(self, socket: Socket) -> None:
         self.loop.unregister(socket)
-        self.reconnector.drop(socket)
+        self.reconnector.unwatch_socket(socket)
         socket.close()
 
 
@@ -206,22 +208,22 @@ class _FacultyChannel(PersistentConnections):
         programs = _ConfiguredIds()
         for faculty in client.config.faculties:
             if faculty.id == settings.faculty_id:
-                programs.adopt({key: name for key, name in faculty.programs.items() if isinstance(key, int)})
+                programs.add_configured({key: name for key, name in faculty.programs.items() if isinstance(key, int)})
         self.core = _DirectCore(settings, programs, lambda: str(uuid4()))
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
-            self.core.on_beat(heartbeat, arrival)
+            self.core.on_heartbeat(heartbeat, arrival)
         self._dealers: dict[str, Socket] = {}
         for server, endpoint in settings.servers.items():
             dealer = sockets.request_dealer(client.context, endpoint, principals.server(server), client.security)
             self._dealers[server] = dealer
-            client.reconnector.keep(dealer)
-            self._listen(server)
+            client.reconnector.watch_socket(dealer)
+            self._register_socket(server)
 
     def send(self, server: str, payload: bytes) -> bool:
         try:
             send_parts(self._dealers[server], b"", payload)
         except zmq.Again:  # also while it is still connecting
-            self._listen(server, until_writable=True)
+            self._register_socket(server, until_writable=True)
             return False
         return True
 
@@ -241,11 +243,11 @@ class _FacultyChannel(PersistentConnections):
                     client.recent_latencies.observe(effect.us, effect.ended_us)
 
     def close(self, now: ClockReading) -> None:
-        self.execute(self.core.end(now))
+        self.execute(self.core.fail_in_flight(now))
         for dealer in self._dealers.values():
             self._client.close_socket(dealer)
 
-    def _listen(self, server: str, *, until_writable: bool = False) -> None:
+    def _register_socket(self, server: str, *, until_writable: bool = False) -> None:
         on_ready = partial(self._on_ready, server)
         self._client.loop.register(self._dealers[server], on_ready, until_writable=until_writable)
 
@@ -253,7 +255,7 @@ class _FacultyChannel(PersistentConnections):
         dealer = self._dealers[server]
         if server in self.full and int(dealer.get(zmq.EVENTS)) & zmq.POLLOUT:
             self.full.remove(server)
-            self._listen(server)
+            self._register_socket(server)
         for frames in drain(dealer):
             for message in wire.decode_answers(frames[-1]).messages:
                 if not isinstance(message, DroppedMessage | InvalidMessage):

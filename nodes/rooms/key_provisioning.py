@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.key_management import LOCAL, make_missing, nodes_of, not_let_in
+from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals, without_allowed_key
 from nodes.rooms.principals import Principal, faculty, program, web
 
 
-def principals_of(config: ClusterConfig) -> tuple[Principal, ...]:
+def cluster_principals(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return all principals of a cluster: its processes, each faculty's programs, and the local CLI users."""
     programs = (program(entry.id) for entry in config.faculties)
-    return (*processes_of(config), *web_principals(config), *programs, *LOCAL)
+    return (*process_principals(config), *web_principals(config), *programs, *LOCAL)
 
 
 def web_principals(config: ClusterConfig) -> tuple[Principal, ...]:
@@ -25,14 +25,14 @@ def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:
 
     Raises KeysError or OSError.
     """
-    make_missing(config.keys, (*principals_of(config), *extra))
+    create_missing_keys(config.keys, (*cluster_principals(config), *extra))
 
 
-def shut_out(config: ClusterConfig) -> tuple[Principal, ...]:
+def processes_without_key(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the cluster's processes that have no allowed key on this host."""
-    return not_let_in(config.keys, processes_of(config))
+    return without_allowed_key(config.keys, process_principals(config))
 
 
-def processes_of(config: ClusterConfig) -> tuple[Principal, ...]:
+def process_principals(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the principals of the cluster's servers, witness and faculties."""
-    return (*nodes_of(config), *(faculty(entry.id) for entry in config.faculties))
+    return (*node_principals(config), *(faculty(entry.id) for entry in config.faculties))

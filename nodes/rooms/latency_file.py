@@ -57,26 +57,26 @@ class LatencyFileWriter:
 
     def __init__(self, directory: Path, file_bytes: int = FILE_BYTES, pending_max: int = PENDING_MAX) -> None:
         self._directory = directory
-        self._file_bytes = file_bytes
+        self._file_bytes_max = file_bytes
         self._pending_max = pending_max
         self._pack: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
         self._pending_blocks: deque[tuple[int, bytes]] = deque()
         self._queued_count = 0
         self._dequeued_count = 0
         self._file: FileIO | None = None
-        self._since_us = 0
-        self._next_number = 1
+        self._recording_since_us = 0
+        self._next_sample_number = 1
         self._end_offset = 0
         self._overflow_count = 0
         self._write_failure_count = 0
         self._stopping = Event()
-        self._wake = Event()
+        self._wakeup_event = Event()
         self._is_awake = False
         self._thread = Thread(target=self._run, name="timing-writer", daemon=True)
         self._thread.start()
 
     @property
-    def lost(self) -> int:
+    def lost_count(self) -> int:
         """The number of samples that were dropped instead of written."""
         return self._overflow_count + self._write_failure_count
 
@@ -89,19 +89,19 @@ class LatencyFileWriter:
         self._pending_blocks.append((len(samples), self._pack(samples)))
         if not self._is_awake:
             self._is_awake = True
-            self._wake.set()
+            self._wakeup_event.set()
 
     def close(self, time_limit_s: float = 2.0) -> None:
         """Write the queued samples and stop the thread, waiting at most `time_limit_s` for the disk."""
         self._stopping.set()
-        self._wake.set()
+        self._wakeup_event.set()
         self._thread.join(time_limit_s)
 
     def _run(self) -> None:
         is_stopping = False
         while not is_stopping:
-            self._wake.wait()
-            self._wake.clear()
+            self._wakeup_event.wait()
+            self._wakeup_event.clear()
             is_stopping = self._stopping.wait(GATHER_S)
             self._is_awake = False  # reset before flushing, so that later samples wake the thread again
             self._flush()
@@ -122,18 +122,18 @@ class LatencyFileWriter:
     def _write(self, pending_blocks: Iterable[tuple[int, bytes]]) -> None:
         if self._file is None:
             self._open()
-        if self._end_offset >= self._file_bytes:
+        if self._end_offset >= self._file_bytes_max:
             self._rotate()
         assert self._file is not None
         parts: list[bytes] = []
-        number = self._next_number
+        number = self._next_sample_number
         for records, packed_bytes in pending_blocks:
             parts += (_BLOCK.pack(number, records, len(packed_bytes), crc32(packed_bytes)), packed_bytes)
             number += records
         blocks = b"".join(parts)
         if self._file.write(blocks) != len(blocks):
             raise OSError("incomplete write to the timings file")
-        self._next_number = number
+        self._next_sample_number = number
         self._end_offset += len(blocks)
 
     def _truncate(self) -> None:
@@ -151,8 +151,8 @@ class LatencyFileWriter:
         current_file = _read(path)
         old_file = _read(self._directory / OLD_NAME)
         newest_file = current_file or old_file
-        self._since_us = newest_file.since_us if newest_file is not None else time.time_ns() // 1_000
-        self._next_number = max(
+        self._recording_since_us = newest_file.since_us if newest_file is not None else time.time_ns() // 1_000
+        self._next_sample_number = max(
             [
                 1,
                 *(
@@ -178,7 +178,7 @@ class LatencyFileWriter:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / FILE_NAME
         temporary_path = path.with_suffix(".new")
-        temporary_path.write_bytes(_HEADER.pack(_MAGIC, self._since_us))
+        temporary_path.write_bytes(_HEADER.pack(_MAGIC, self._recording_since_us))
         temporary_path.replace(path)
         self._file, self._end_offset = FileIO(path, "r+"), _HEADER.size
         self._file.seek(self._end_offset)
@@ -221,7 +221,7 @@ def read_timings(directory: Path) -> LatencyFileContents | None:
         if parsed_file.since_us == since_us
         for block in parsed_file.blocks
     }
-    return LatencyFileContents(since_us, [timing for first in sorted(blocks) for timing in _timings(blocks[first])])
+    return LatencyFileContents(since_us, [timing for first in sorted(blocks) for timing in _samples_of(blocks[first])])
 
 
 def _read(path: Path) -> _ParsedLatencyFile | None:
@@ -234,12 +234,12 @@ def _read(path: Path) -> _ParsedLatencyFile | None:
     magic, since_us = _HEADER.unpack_from(content)
     if magic != _MAGIC:
         return None
-    blocks = list(_blocks(content))
+    blocks = list(_valid_blocks(content))
     end = _HEADER.size + sum(_BLOCK.size + len(block.packed) for block in blocks)
     return _ParsedLatencyFile(since_us, blocks, end)
 
 
-def _blocks(content: bytes) -> Iterator[_SampleBlock]:
+def _valid_blocks(content: bytes) -> Iterator[_SampleBlock]:
     """Yield the blocks up to the first damaged or incomplete one."""
     offset = _HEADER.size
     while offset + _BLOCK.size <= len(content):
@@ -252,7 +252,7 @@ def _blocks(content: bytes) -> Iterator[_SampleBlock]:
         offset += size
 
 
-def _timings(block: _SampleBlock) -> Iterator[LatencySample]:
+def _samples_of(block: _SampleBlock) -> Iterator[LatencySample]:
     samples: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
     for number, values in enumerate(samples, block.first):
         yield LatencySample(number, *values)

@@ -19,7 +19,7 @@ from nodes.keys.public_keys import fingerprint_of
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, read_clock
 from nodes.transport.authorization import RolePermissions, is_configured
-from nodes.transport.connection_limits import ConnectionLimits, wanted_limits
+from nodes.transport.connection_limits import ConnectionLimits, default_limits
 from nodes.transport.curve import CurveSecurity, NoSecurity
 from nodes.transport.rejection_log import NOT_CONFIGURED, OVERRUN, UNKNOWN_KEY, WRONG_ROLE, RejectionLog
 from nodes.transport.sockets import Context
@@ -43,7 +43,7 @@ class AuthenticatedPeer(NamedTuple):
 class AuthenticatedListener(MonitoredListener, Protocol):
     """The interface that an authenticator needs from a listener."""
 
-    def end_revoked(self) -> None: ...
+    def disconnect_revoked(self) -> None: ...
     def on_key_refused(self, host: str) -> None: ...
 
 
@@ -74,17 +74,17 @@ class Authenticator:
         self.refusals = RejectionLog(roles.table)
         self._listeners: list[AuthenticatedListener] = []
         self._peers: dict[str, AuthenticatedPeer] = {}
-        self._check_us = 0
+        self._next_check_us = 0
         self._dropped_connections: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
         self._zap_handler = gate or ZapHandler(loop, context)
         self._owns_zap_handler = gate is None
         if isinstance(security, CurveSecurity):
-            self._zap_handler.ask(security.own, self._user_id_of)
+            self._zap_handler.register_callback(security.own, self._user_id_of)
         else:
             logger().warning("NO SECURITY: peers are not authenticated and traffic is not encrypted")
 
     @property
-    def key(self) -> str | None:
+    def key_fingerprint(self) -> str | None:
         """The fingerprint of this process's own key, or None if security is disabled."""
         return self.security.fingerprint if isinstance(self.security, CurveSecurity) else None
 
@@ -99,15 +99,15 @@ class Authenticator:
 
     def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
-        return self._limits.get(listener_name) or wanted_limits(listener_name)
+        return self._limits.get(listener_name) or default_limits(listener_name)
 
-    def guards(self, listener: AuthenticatedListener) -> None:
+    def add_listener(self, listener: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
         self._listeners.append(listener)
         self._zap_handler.inbound.add(listener, self._dropped_connections)
 
-    def leaves(self, listener: AuthenticatedListener) -> None:
-        """Unregister a listener that was passed to `guards`."""
+    def remove_listener(self, listener: AuthenticatedListener) -> None:
+        """Unregister a listener that was passed to `add_listener`."""
         self._zap_handler.inbound.drop(listener)
         self._listeners.remove(listener)
 
@@ -133,7 +133,7 @@ class Authenticator:
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `tick` is next due."""
         refusal_us = self._zap_handler.deadline()
-        return self._check_us if refusal_us is None else min(self._check_us, refusal_us)
+        return self._next_check_us if refusal_us is None else min(self._next_check_us, refusal_us)
 
     def tick(self, now: ClockReading) -> bool:
         """Reload changed keys from disk and close connections that use refused or revoked keys.
@@ -142,9 +142,9 @@ class Authenticator:
         was replaced.
         """
         self._zap_handler.tick(now)
-        if now.boot_us < self._check_us:
+        if now.boot_us < self._next_check_us:
             return False
-        self._check_us = now.boot_us + CHECK_US
+        self._next_check_us = now.boot_us + CHECK_US
         while self._dropped_connections:
             dropped = self._dropped_connections.popleft()
             self.refuse(dropped.door, OVERRUN, address=dropped.address, key=dropped.owner if self.is_asked else None)
@@ -153,7 +153,7 @@ class Authenticator:
         change = self.security.refresh()
         for listener in self._listeners:
             if change.revoked & self._roles.table[listener.name].keys():
-                listener.end_revoked()
+                listener.disconnect_revoked()
         return change.must_reopen
 
     def close(self) -> None:

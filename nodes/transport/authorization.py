@@ -99,7 +99,7 @@ def is_configured(peer: Principal, servers: Collection[str]) -> bool:
     return peer.kind != "server" or peer.name in servers
 
 
-def may_say(door: str, peer: Principal, message: Message) -> bool:
+def may_send(door: str, peer: Principal, message: Message) -> bool:
     """Return whether `peer`, a server or the witness, may send `message` to the listening socket named `door`.
 
     If the message names a sender, that sender must be `peer`.
@@ -108,7 +108,7 @@ def may_say(door: str, peer: Principal, message: Message) -> bool:
     return isinstance(message, BETWEEN_NODES[door].get(peer.kind, NOTHING)) and claimed in (None, peer.name)
 
 
-def may_say_back(door: str, peer: Principal, message: Message) -> bool:
+def may_reply(door: str, peer: Principal, message: Message) -> bool:
     """Return whether `peer` may send `message` from its listening socket `door` to a server connected to it.
 
     If the message names a sender, that sender must be `peer`.

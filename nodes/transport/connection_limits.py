@@ -61,7 +61,7 @@ class TooFewDescriptors(EsError):
     code = "TOO_FEW_DESCRIPTORS"
 
 
-def wanted_limits(listener_name: str) -> ConnectionLimits:
+def default_limits(listener_name: str) -> ConnectionLimits:
     """Return a listener's default limits, which apply if the open file limit is high enough."""
     return _DEFAULT_LIMITS.get(listener_name, _FOR_CLIENTS)
 
@@ -82,8 +82,8 @@ def limits_within(
     If descriptors are scarce, the limits of client listeners are scaled down; listeners between nodes keep theirs. A
     process that hosts several `principals` has one set of listeners for each. Raises TooFewDescriptors.
     """
-    for_nodes = {name: wanted_limits(name) for name in listener_names if wanted_limits(name) == _FOR_NODES}
-    for_clients = {name: wanted_limits(name) for name in listener_names if name not in for_nodes}
+    for_nodes = {name: default_limits(name) for name in listener_names if default_limits(name) == _FOR_NODES}
+    for_clients = {name: default_limits(name) for name in listener_names if name not in for_nodes}
     available_count = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
     wanted_descriptors = sum(map(sum, for_clients.values())) * principals
     fraction = min(available_count / wanted_descriptors, 1.0) if for_clients else 1.0
@@ -111,55 +111,55 @@ class ExcessConnection(NamedTuple):
 class ConnectionLimiter:
     """Count the connections of one listener by file descriptor and enforce its limits.
 
-    `accepted` and `heard` return the connections that the caller must close. Those are no longer counted.
+    `on_accepted` and `record_owner` return the connections that the caller must close. Those are no longer counted.
     """
 
     def __init__(self, limits: ConnectionLimits) -> None:
         self._limits = limits
-        self._new: OrderedDict[int, int] = OrderedDict()
-        self._owners: dict[int, str] = {}
-        self._owned: dict[str, dict[int, None]] = {}
+        self._unidentified_since_us: OrderedDict[int, int] = OrderedDict()
+        self._owner_by_fd: dict[int, str] = {}
+        self._fds_by_owner: dict[str, dict[int, None]] = {}
 
-    def accepted(self, fd: int, now_us: int) -> list[ExcessConnection]:
+    def on_accepted(self, fd: int, now_us: int) -> list[ExcessConnection]:
         """Record an accepted connection and return the connections that must be closed to stay within the limits."""
-        if fd in self._owners:
+        if fd in self._owner_by_fd:
             return []  # its first message was read before the monitor's event
-        self._new[fd] = now_us
+        self._unidentified_since_us[fd] = now_us
         excess: list[ExcessConnection] = []
-        while self._new:
-            oldest, since_us = next(iter(self._new.items()))
+        while self._unidentified_since_us:
+            oldest, since_us = next(iter(self._unidentified_since_us.items()))
             if now_us - since_us >= NEW_US:
-                excess += self.heard(oldest, SILENT)
-            elif len(self._new) > self._limits.new:
-                del self._new[oldest]
+                excess += self.record_owner(oldest, SILENT)
+            elif len(self._unidentified_since_us) > self._limits.new:
+                del self._unidentified_since_us[oldest]
                 excess.append(ExcessConnection(oldest, None))
             else:
                 break
         return excess
 
-    def heard(self, fd: int, owner: str) -> list[ExcessConnection]:
+    def record_owner(self, fd: int, owner: str) -> list[ExcessConnection]:
         """Record the owner (key or host) of a connection that sent a message. Return those now over the limit."""
-        if self._owners.get(fd) == owner:
+        if self._owner_by_fd.get(fd) == owner:
             return []
-        self.ended(fd)
-        self._owners[fd] = owner
-        self._owned.setdefault(owner, {})[fd] = None
-        if len(self._owners) <= self._limits.peers:
+        self.on_closed(fd)
+        self._owner_by_fd[fd] = owner
+        self._fds_by_owner.setdefault(owner, {})[fd] = None
+        if len(self._owner_by_fd) <= self._limits.peers:
             return []
-        top_owner = max(self._owned, key=lambda other: len(self._owned[other]))
-        newest = next(reversed(self._owned[top_owner]))
-        self.ended(newest)
+        top_owner = max(self._fds_by_owner, key=lambda other: len(self._fds_by_owner[other]))
+        newest = next(reversed(self._fds_by_owner[top_owner]))
+        self.on_closed(newest)
         return [ExcessConnection(newest, top_owner or None)]
 
-    def ended(self, fd: int) -> None:
+    def on_closed(self, fd: int) -> None:
         """Forget a connection that has closed."""
-        self._new.pop(fd, None)
-        owner = self._owners.pop(fd, None)
+        self._unidentified_since_us.pop(fd, None)
+        owner = self._owner_by_fd.pop(fd, None)
         if owner is not None:
-            del self._owned[owner][fd]
-            if not self._owned[owner]:
-                del self._owned[owner]
+            del self._fds_by_owner[owner][fd]
+            if not self._fds_by_owner[owner]:
+                del self._fds_by_owner[owner]
 
     def owner_of(self, fd: int) -> str | None:
         """Return the owner (key or host) of a connection, or None if unknown. Safe to call from any thread."""
-        return self._owners.get(fd) or None
+        return self._owner_by_fd.get(fd) or None

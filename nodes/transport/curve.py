@@ -17,7 +17,7 @@ from nodes.keys.allow_list import AllowList
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
-from nodes.keys.secret_keys import load_secret, secret_state
+from nodes.keys.secret_keys import load_secret, secret_file_version
 from nodes.process.logs import logger
 from nodes.transport.zap_handler import domain_of
 
@@ -77,22 +77,22 @@ class CurveSecurity:
         self.own = own
         self.servers = frozenset(servers)
         self._directory = directory
-        self._secret_state = secret_state(directory, own)
-        self._secret = load_secret(directory, own)
+        self._secret_version = secret_file_version(directory, own)
+        self._secret_keys = load_secret(directory, own)
         self._secret_problem: str | None = None
-        self._watcher = allow_list or AllowListWatcher(directory)
-        self._seen_changes = self._watcher.changes, len(self._watcher.revocations)
+        self._allow_list_watcher = allow_list or AllowListWatcher(directory)
+        self._seen_changes = self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)
         self._peer_keys: dict[Principal, bytes | None] = {}
 
     @property
     def fingerprint(self) -> str:
         """The fingerprint of this process's public key."""
-        return self._secret.public.fingerprint
+        return self._secret_keys.public.fingerprint
 
     @property
     def allow_list(self) -> AllowList:
         """The keys that may connect."""
-        return self._watcher.allow_list
+        return self._allow_list_watcher.allow_list
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
         """Configure a socket as a CURVE server.
@@ -100,7 +100,7 @@ class CurveSecurity:
         ZAP_ENFORCE_DOMAIN prevents peers from connecting while there is no authenticator.
         """
         socket.set(zmq.CURVE_SERVER, 1)
-        socket.set(zmq.CURVE_SECRETKEY, self._secret.curve_secret)
+        socket.set(zmq.CURVE_SECRETKEY, self._secret_keys.curve_secret)
         socket.set(zmq.ZAP_DOMAIN, domain_of(door, self.own))
         socket.set(zmq.ZAP_ENFORCE_DOMAIN, 1)
 
@@ -116,19 +116,19 @@ class CurveSecurity:
             logger().warning("cannot connect to a peer that has no allowed key", peer=str(peer))
             key, _ = zmq.curve_keypair()
         socket.set(zmq.CURVE_SERVERKEY, key)
-        socket.set(zmq.CURVE_PUBLICKEY, self._secret.curve_public)
-        socket.set(zmq.CURVE_SECRETKEY, self._secret.curve_secret)
+        socket.set(zmq.CURVE_PUBLICKEY, self._secret_keys.curve_public)
+        socket.set(zmq.CURVE_SECRETKEY, self._secret_keys.curve_secret)
 
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
-        self._watcher.refresh()
+        self._allow_list_watcher.refresh()
         previous_changes, self._seen_changes = (
             self._seen_changes,
-            (self._watcher.changes, len(self._watcher.revocations)),
+            (self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)),
         )
         is_changed, revoked_keys = (
             self._seen_changes[0] != previous_changes[0],
-            frozenset(self._watcher.revocations[previous_changes[1] :]),
+            frozenset(self._allow_list_watcher.revocations[previous_changes[1] :]),
         )
         must_reopen = self._reload_secret(is_changed) or (
             is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
@@ -141,10 +141,10 @@ class CurveSecurity:
 
     def _reload_secret(self, is_allow_list_changed: bool) -> bool:
         """Reload this process's secret key and return True if it changed."""
-        state = secret_state(self._directory, self.own)
-        if state == self._secret_state and not is_allow_list_changed and self._secret_problem is None:
+        state = secret_file_version(self._directory, self.own)
+        if state == self._secret_version and not is_allow_list_changed and self._secret_problem is None:
             return False
-        self._secret_state = state
+        self._secret_version = state
         try:
             secret = load_secret(self._directory, self.own)
         except KeysError as error:
@@ -153,8 +153,8 @@ class CurveSecurity:
             self._secret_problem = str(error)
             return False
         self._secret_problem = None
-        is_replaced = secret.curve_public != self._secret.curve_public
-        self._secret = secret
+        is_replaced = secret.curve_public != self._secret_keys.curve_public
+        self._secret_keys = secret
         return is_replaced
 
 

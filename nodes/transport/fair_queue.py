@@ -90,20 +90,20 @@ class FairQueue(Generic[M]):
         discard: Callable[[M, ClockReading], bool] = lambda _message, _now: True,
     ) -> None:
         self._limits = limits
-        self._process = carry_out
+        self._process_message = carry_out
         self._should_discard = is_void
         self._discard = discard
-        self._turn_max = turn_max
-        self._heavy_bytes = heavy_bytes
-        self._heavy_max = heavy_max
-        self._heavy_from_us = 0
+        self._turn_requests_max = turn_max
+        self._heavy_sender_bytes = heavy_bytes
+        self._heavy_requests_max = heavy_max
+        self._heavy_paused_until_us = 0
         self._refusals_left = REFUSALS_MAX
         self._senders: dict[Hashable, _SenderState[M]] = {}
-        self._waiting: OrderedDict[Hashable, _SenderState[M]] = OrderedDict()
+        self._waiting_senders: OrderedDict[Hashable, _SenderState[M]] = OrderedDict()
         self.bytes = 0
         """Total size of all queued messages."""
         self.next_turn_us: int | None = None
-        """When `take_turn` should next be called, in µs since boot, or None if all queues are empty."""
+        """When `process_queued` should next be called, in µs since boot, or None if all queues are empty."""
 
     def add(self, name: Hashable, message: M, size_bytes: int, now_us: int) -> list[M]:
         """Append a message to its sender's queue and return the messages that were refused.
@@ -112,14 +112,14 @@ class FairQueue(Generic[M]):
         messages of the longest queue are refused.
         """
         self.next_turn_us = now_us
-        sender = self._sender(name, now_us)
+        sender = self._get_or_add_sender(name, now_us)
         if len(sender.queue) >= QUEUE_MESSAGES_MAX or sender.bytes + size_bytes > QUEUE_BYTES_MAX:
             return [message]
         self.put_back(name, message, size_bytes, now_us)
         sender.queue.rotate(-1)  # from the front to the end
         refused = []
         while self.bytes > ALL_BYTES_MAX:
-            candidates = (other for other in self._waiting.values() if len(other.queue) > 1)
+            candidates = (other for other in self._waiting_senders.values() if len(other.queue) > 1)
             longest = max(candidates, key=lambda other: other.bytes, default=sender)
             newest, newest_bytes = longest.queue.pop()
             longest.bytes -= newest_bytes
@@ -130,7 +130,7 @@ class FairQueue(Generic[M]):
     def put_back(self, name: Hashable, message: M, size_bytes: int, now_us: int) -> None:
         """Put a message at the front of its sender's queue, for example after a worker has decoded it."""
         self.next_turn_us = now_us
-        sender = self._waiting[name] = self._sender(name, now_us)
+        sender = self._waiting_senders[name] = self._get_or_add_sender(name, now_us)
         sender.queue.appendleft((message, size_bytes))
         sender.bytes += size_bytes
         self.bytes += size_bytes
@@ -140,58 +140,60 @@ class FairQueue(Generic[M]):
         self._refusals_left -= 1
         return self._refusals_left >= 0 and size_bytes <= SMALL_BYTES
 
-    def begin(self, name: Hashable) -> None:
+    def begin_request(self, name: Hashable) -> None:
         """Count one more in-flight request for the sender."""
         self._senders[name].in_flight += 1
 
-    def end(self, name: Hashable) -> None:
-        """Count a request as answered. Requests that began before `forget_under_way` are ignored."""
+    def end_request(self, name: Hashable) -> None:
+        """Count a request as answered. Requests that began before `reset_in_flight` are ignored."""
         sender = self._senders.get(name)
         if sender is not None and sender.in_flight:
             sender.in_flight -= 1
 
-    def forget_under_way(self) -> None:
+    def reset_in_flight(self) -> None:
         """Reset all in-flight counts, because those requests will never be answered."""
         for sender in self._senders.values():
             sender.in_flight = 0
 
-    def take_turn(self, requests_max: int, now: ClockReading) -> bool:
+    def process_queued(self, requests_max: int, now: ClockReading) -> bool:
         """Process at most `requests_max` queued requests. Return True if more can be processed immediately."""
         now_us = now.boot_us
         self._refusals_left = REFUSALS_MAX
-        budget, previous_budget, heavy_budget = self._turn_max, 0, self._heavy_allowance(now_us)
-        while self._waiting and 0 < budget != previous_budget:
-            previous_budget, share = budget, max(1, budget // len(self._waiting))
-            for name, sender in list(self._waiting.items()):
-                is_heavy = sender.bytes > self._heavy_bytes
-                processed = self._serve(sender, min(share, requests_max, heavy_budget if is_heavy else share), now)
+        budget, previous_budget, heavy_budget = self._turn_requests_max, 0, self._heavy_sender_budget(now_us)
+        while self._waiting_senders and 0 < budget != previous_budget:
+            previous_budget, share = budget, max(1, budget // len(self._waiting_senders))
+            for name, sender in list(self._waiting_senders.items()):
+                is_heavy = sender.bytes > self._heavy_sender_bytes
+                processed = self._serve_sender(
+                    sender, min(share, requests_max, heavy_budget if is_heavy else share), now
+                )
                 if not sender.queue:
-                    del self._waiting[name]
+                    del self._waiting_senders[name]
                 if not processed:
                     continue  # keep its place ahead of the senders that were served
                 if sender.queue:
-                    self._waiting.move_to_end(name)
+                    self._waiting_senders.move_to_end(name)
                 if is_heavy:
                     heavy_budget -= processed
-                    self._heavy_from_us = now_us + PAUSE_US
+                    self._heavy_paused_until_us = now_us + PAUSE_US
                 else:
                     sender.active_until_us = now_us + ACTIVE_US
                 budget -= processed
                 requests_max -= processed
                 if budget <= 0:
                     break
-        is_cut_short = budget <= 0 and bool(self._waiting)
-        self.next_turn_us = now_us + PAUSE_US * (not is_cut_short) if self._waiting else None
+        is_cut_short = budget <= 0 and bool(self._waiting_senders)
+        self.next_turn_us = now_us + PAUSE_US * (not is_cut_short) if self._waiting_senders else None
         return is_cut_short
 
-    def _heavy_allowance(self, now_us: int) -> int:
+    def _heavy_sender_budget(self, now_us: int) -> int:
         """Return how many requests the senders with long queues may have processed in this loop iteration."""
         for sender in self._senders.values():
-            if now_us < sender.active_until_us and sender.bytes <= self._heavy_bytes:
-                return self._heavy_max if now_us >= self._heavy_from_us else 0
-        return self._turn_max
+            if now_us < sender.active_until_us and sender.bytes <= self._heavy_sender_bytes:
+                return self._heavy_requests_max if now_us >= self._heavy_paused_until_us else 0
+        return self._turn_requests_max
 
-    def _serve(self, sender: _SenderState[M], requests_max: int, now: ClockReading) -> int:
+    def _serve_sender(self, sender: _SenderState[M], requests_max: int, now: ClockReading) -> int:
         """Process one sender's requests and return their number. A message without requests counts as one."""
         processed = 0
         while sender.queue and processed < max(requests_max, 1):
@@ -203,7 +205,7 @@ class FairQueue(Generic[M]):
                 allowed_count = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))
                 if allowed_count <= 0:
                     break
-                requests, is_finished = self._process(message, allowed_count, now)
+                requests, is_finished = self._process_message(message, allowed_count, now)
                 sender.rate.take(requests)
             if is_finished:
                 sender.queue.popleft()
@@ -214,7 +216,7 @@ class FairQueue(Generic[M]):
             processed += max(requests, 1)
         return processed
 
-    def _sender(self, name: Hashable, now_us: int) -> _SenderState[M]:
+    def _get_or_add_sender(self, name: Hashable, now_us: int) -> _SenderState[M]:
         sender = self._senders.get(name)
         if sender is None:
             if len(self._senders) >= SENDERS_MAX:

@@ -65,7 +65,7 @@ class ReceivedMessage(NamedTuple):
         """A copy of all frames of the message."""
         return [part.bytes for part in self.parts]
 
-    def content(self, number: int) -> Payload:
+    def frame_at(self, number: int) -> Payload:
         """Return one frame. A large frame is not copied, because it may be dropped unread."""
         part = self.parts[number]
         return part.bytes if len(part) <= SMALL_BYTES else part.buffer
@@ -95,16 +95,16 @@ class Listener:
         self.heard: set[int] = set()
         self.reads = 0
         """How often an iteration over `messages` has begun."""
-        self._is_skipping = False
+        self._is_discarding_frames = False
         self._sessions: OrderedDict[bytes, PeerSession] = OrderedDict()
         self._route_by_fd: dict[int, bytes] = {}
         self._limiter = ConnectionLimiter(authenticator.limits_of(name))
-        self._monitor = ListenerMonitor(context, socket, self._limiter, self._refuse_peer, self._on_end)
+        self._monitor = ListenerMonitor(context, socket, self._limiter, self._refuse_peer, self._on_connection_closed)
         self._on_ready = on_ready or self._on_subscribed
         self._paused_until_us: int | None = None
         loop.register(socket, self._on_ready)
         loop.register(self._monitor.events, self._monitor.on_ready)
-        authenticator.guards(self)
+        authenticator.add_listener(self)
 
     def messages(
         self, messages_max: int = DRAIN_MESSAGES_MAX, bytes_max: int = READ_BYTES_MAX
@@ -117,18 +117,18 @@ class Listener:
         self.reads += 1
         read_bytes = 0
         for _ in range(messages_max):
-            if read_bytes >= bytes_max or (self._is_skipping and self._discard_frames()):
+            if read_bytes >= bytes_max or (self._is_discarding_frames and self._discard_frames()):
                 return
             try:
                 route = self.socket.recv(zmq.NOBLOCK)
             except zmq.Again:
                 return
             parts = self._read_frames()
-            session = self._session(route, parts[0])
+            session = self._session_for(route, parts[0])
             self.heard.add(session.fd)
-            if self._is_skipping:
+            if self._is_discarding_frames:
                 self.refuse(session, OVERRUN, "message has too many frames")
-                self._monitor.end(session.fd)
+                self._monitor.close_connection(session.fd)
                 continue
             read_bytes += sum(map(len, parts))
             if session.why is None:
@@ -136,7 +136,7 @@ class Listener:
             else:
                 self.refuse(session, session.why)
 
-    def rest(self, until_us: int) -> None:
+    def pause_reading(self, until_us: int) -> None:
         """Pause reading until the given time, in µs since boot. TCP backpressure slows the senders meanwhile."""
         if self._paused_until_us is None:
             self._loop.unregister(self.socket)
@@ -157,16 +157,16 @@ class Listener:
         parts = [self.socket.recv(zmq.NOBLOCK, copy=False)]
         while parts[-1].more and len(parts) < PARTS_MAX:
             parts.append(self.socket.recv(zmq.NOBLOCK, copy=False))
-        self._is_skipping = parts[-1].more
+        self._is_discarding_frames = parts[-1].more
         return parts
 
     def _discard_frames(self) -> bool:
         """Discard the remaining frames of an oversized message. Return True if some are left for later."""
         for _ in range(PARTS_SKIPPED_MAX):
-            if not self._is_skipping:
+            if not self._is_discarding_frames:
                 return False
-            self._is_skipping = self.socket.recv(zmq.NOBLOCK, copy=False).more
-        return self._is_skipping
+            self._is_discarding_frames = self.socket.recv(zmq.NOBLOCK, copy=False).more
+        return self._is_discarding_frames
 
     def _on_subscribed(self, now: ClockReading) -> None:
         """Read subscriptions to learn each connection's key. libzmq itself applies the subscriptions."""
@@ -177,7 +177,10 @@ class Listener:
                 return
             with suppress(zmq.ZMQError):  # the subscriber has already disconnected
                 fd = int(subscription.get(zmq.SRCFD))
-                self._monitor.heard(fd, _property(subscription, "User-Id") or _property(subscription, "Peer-Address"))
+                self._monitor.record_owner(
+                    fd,
+                    _connection_property(subscription, "User-Id") or _connection_property(subscription, "Peer-Address"),
+                )
 
     def send(self, session: PeerSession, *frames: bytes) -> str | None:
         """Send a reply to a session, never to another connection that has since taken over its routing id.
@@ -200,7 +203,7 @@ class Listener:
             return PEER_GONE
         return None
 
-    def is_over(self, session: PeerSession) -> bool:
+    def is_session_closed(self, session: PeerSession) -> bool:
         """Return whether the session's connection is known to be closed. Always False if security is disabled."""
         return self._authenticator.is_asked and self._sessions.get(session.route) != session
 
@@ -220,14 +223,14 @@ class Listener:
         key = None if session.peer is None else str(session.peer)
         self._authenticator.refuse(self.name, reason, address=session.address, key=key, why=why)
 
-    def end_revoked(self) -> None:
+    def disconnect_revoked(self) -> None:
         """Refuse further messages from revoked keys, and close every connection not known to have an allowed key.
 
         This also closes legitimate connections that have not sent a message yet. Those peers reconnect immediately.
         """
         for route, session in self._sessions.items():
             self._sessions[route] = self._mark_if_revoked(session)
-        self._monitor.end_all_but({session.fd for session in self._sessions.values() if session.why is None})
+        self._monitor.close_all_except({session.fd for session in self._sessions.values() if session.why is None})
 
     def on_key_refused(self, host: str) -> None:
         """Record that a connection from `host` was counted as a refused key, so that its end is not counted too."""
@@ -242,21 +245,21 @@ class Listener:
 
     def close(self) -> None:
         """Unregister the listener and close its socket."""
-        self._authenticator.leaves(self)
+        self._authenticator.remove_listener(self)
         self._loop.unregister(self._monitor.events)
         self._monitor.close()
         if self._paused_until_us is None:
             self._loop.unregister(self.socket)
         self.socket.close()
 
-    def _session(self, route: bytes, first_frame: zmq.Frame) -> PeerSession:
+    def _session_for(self, route: bytes, first_frame: zmq.Frame) -> PeerSession:
         """Return the session that a message belongs to.
 
         The connection properties that libzmq attaches to the message are compared too. The routing id alone proves
         nothing, because peers can choose it, and a later peer can reuse it.
         """
         fd = int(first_frame.get(zmq.SRCFD))
-        user_id = _property(first_frame, "User-Id") if self._authenticator.is_asked else ""
+        user_id = _connection_property(first_frame, "User-Id") if self._authenticator.is_asked else ""
         session = self._sessions.get(route)
         if session is not None and session.fd == fd and session.user_id == user_id:
             return session
@@ -269,7 +272,7 @@ class Listener:
         """
         if self._authenticator.is_asked:
             self._monitor.read_connection_events()
-        return not self.is_over(session)
+        return not self.is_session_closed(session)
 
     def _new_session(self, route: bytes, first_frame: zmq.Frame, user_id: str, fd: int) -> PeerSession:
         """Create the session for a connection's first message.
@@ -278,16 +281,21 @@ class Listener:
         """
         peer = self._authenticator.peer_of(user_id) if self._authenticator.is_asked else None
         session = PeerSession(
-            route, peer, user_id, _property(first_frame, "Socket-Type"), _property(first_frame, "Peer-Address"), fd
+            route,
+            peer,
+            user_id,
+            _connection_property(first_frame, "Socket-Type"),
+            _connection_property(first_frame, "Peer-Address"),
+            fd,
         )
         session = self._mark_if_revoked(session)
-        if peer is not None and not _is_generated(route):
+        if peer is not None and not _is_generated_route(route):
             session = session._replace(why=IDENTITY)
         if not self._is_open(fd, route):
             return session
         self._sessions[route] = session
         self._route_by_fd[fd] = route
-        self._monitor.heard(fd, session.user_id or session.address)
+        self._monitor.record_owner(fd, session.user_id or session.address)
         if len(self._sessions) > SESSIONS_MAX:
             evicted_route, evicted_session = self._sessions.popitem(last=False)
             if self._route_by_fd.get(evicted_session.fd) == evicted_route:
@@ -308,16 +316,16 @@ class Listener:
         current_route = self._route_by_fd.get(fd)
         if current_route is not None and current_route != route and not _is_later(route, current_route):
             return False
-        self._forget(fd)
+        self._forget_session(fd)
         return self._monitor.is_open(fd)
 
-    def _on_end(self, fd: int) -> bool:
+    def _on_connection_closed(self, fd: int) -> bool:
         """Forget a closed connection and return whether it ever sent a message."""
         has_sent = fd in self._route_by_fd
-        self._forget(fd)
+        self._forget_session(fd)
         return has_sent
 
-    def _forget(self, fd: int) -> None:
+    def _forget_session(self, fd: int) -> None:
         route = self._route_by_fd.pop(fd, None)
         if route is not None and (session := self._sessions.get(route)) is not None and session.fd == fd:
             del self._sessions[route]
@@ -330,19 +338,19 @@ class Listener:
         self._authenticator.refuse(self.name, reason, address=address, key=authenticated_key)
 
 
-def _is_generated(route: bytes) -> bool:
+def _is_generated_route(route: bytes) -> bool:
     """Return whether libzmq generated this routing id (a zero byte and four more) for a peer that chose none."""
     return len(route) == GENERATED_ID_BYTES and route[0] == 0
 
 
 def _is_later(route: bytes, other: bytes) -> bool:
     """Return whether libzmq generated `route` after `other`. Its counter wraps around at 2³²."""
-    if not _is_generated(route):
+    if not _is_generated_route(route):
         return False
     return 0 < (int.from_bytes(route[1:]) - int.from_bytes(other[1:])) % (1 << 32) < 1 << 31
 
 
-def _property(frame: zmq.Frame, name: str) -> str:
+def _connection_property(frame: zmq.Frame, name: str) -> str:
     """Return a property of a frame's connection, or "" if the peer's ZMTP version does not provide it."""
     try:
         value = frame.get(name)

@@ -14,7 +14,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.process.loop import drain, read_clock
 from nodes.transport import rejection_log, tcp_inspection
 from nodes.transport.connection_limits import ConnectionLimiter, ExcessConnection
-from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, event_of, monitor
+from nodes.transport.sockets import HANDSHAKE_IVL_MS, Context, Socket, decode_monitor_event, monitor
 
 
 class _AcceptedConnection(NamedTuple):
@@ -61,13 +61,13 @@ class ListenerMonitor:
         self._watched_socket = socket
         self.events = monitor(context, socket)
         self._poll_items = [(self.events, int(zmq.POLLIN))]
-        self._refuse = refuse
+        self._report_refusal = refuse
         self._on_connection_end = on_end
         self._limiter = limiter
-        self._open: dict[int, _AcceptedConnection] = {}
+        self._open_connections: dict[int, _AcceptedConnection] = {}
         self._evicted_fds: set[int] = set()
-        self._handshakes = 0
-        self._maybe_handshaking: set[int] = set()
+        self._handshake_count = 0
+        self._handshaking_fds: set[int] = set()
         self._refused_keys: Counter[str] = Counter()
         self._failure_reason: str | None = None
 
@@ -78,18 +78,18 @@ class ListenerMonitor:
         the same connection.
         """
         for frames in drain(self.events):
-            event, value = event_of(frames)
+            event, value = decode_monitor_event(frames)
             if event == zmq.EVENT_ACCEPTED:
-                self._open[value] = _AcceptedConnection(tcp_inspection.address_of(value), now.boot_us)
-                self._handshakes += 1
-                self._maybe_handshaking.add(value)
-                self._evict(self._limiter.accepted(value, now.boot_us))
+                self._open_connections[value] = _AcceptedConnection(tcp_inspection.address_of(value), now.boot_us)
+                self._handshake_count += 1
+                self._handshaking_fds.add(value)
+                self._evict(self._limiter.on_accepted(value, now.boot_us))
             elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self._end_handshake()
             elif event == zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL:
                 self._failure_reason = rejection_log.SILENT if value == errno.EAGAIN else rejection_log.LEFT
             else:
-                self._on_end(value, now)
+                self._on_connection_closed(value, now)
 
     def read_connection_events(self) -> None:
         """Process pending monitor events now, without waiting for the event loop."""
@@ -98,15 +98,15 @@ class ListenerMonitor:
 
     def is_open(self, fd: int) -> bool:
         """Return whether the connection is open, even if it was accepted before monitoring began."""
-        return fd in self._open or tcp_inspection.address_of(fd) != tcp_inspection.UNKNOWN_ADDRESS
+        return fd in self._open_connections or tcp_inspection.address_of(fd) != tcp_inspection.UNKNOWN_ADDRESS
 
-    def _on_end(self, fd: int, now: ClockReading) -> None:
-        connection, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
+    def _on_connection_closed(self, fd: int, now: ClockReading) -> None:
+        connection, has_sent = self._open_connections.pop(fd, None), self._on_connection_end(fd)
         reason, self._failure_reason = self._failure_reason, None
-        self._limiter.ended(fd)
-        was_evicted, may_have_failed = fd in self._evicted_fds, fd in self._maybe_handshaking
+        self._limiter.on_closed(fd)
+        was_evicted, may_have_failed = fd in self._evicted_fds, fd in self._handshaking_fds
         self._evicted_fds.discard(fd)
-        self._maybe_handshaking.discard(fd)
+        self._handshaking_fds.discard(fd)
         if reason is None:
             if was_evicted or has_sent or connection is None or not may_have_failed:
                 return
@@ -118,50 +118,52 @@ class ListenerMonitor:
             if not self._refused_keys[connection.host]:
                 del self._refused_keys[connection.host]
         elif not was_evicted:
-            self._refuse(reason, connection.address if connection is not None else tcp_inspection.UNKNOWN_ADDRESS)
+            self._report_refusal(
+                reason, connection.address if connection is not None else tcp_inspection.UNKNOWN_ADDRESS
+            )
         self._end_handshake()
 
     def _end_handshake(self) -> None:
-        self._handshakes = max(self._handshakes - 1, 0)
-        if not self._handshakes:
-            self._maybe_handshaking.clear()
+        self._handshake_count = max(self._handshake_count - 1, 0)
+        if not self._handshake_count:
+            self._handshaking_fds.clear()
             self._refused_keys.clear()
 
     def on_key_refused(self, host: str) -> None:
         """Record that the authenticator has counted one of the unfinished handshakes from `host`."""
         self.read_connection_events()
-        if self._refused_keys.total() < self._handshakes:  # otherwise the peer has already left
+        if self._refused_keys.total() < self._handshake_count:  # otherwise the peer has already left
             self._refused_keys[host] += 1
 
-    def heard(self, fd: int, owner: str) -> None:
+    def record_owner(self, fd: int, owner: str) -> None:
         """Record the owner (key or host) of a connection that sent a message, and close any over the limit."""
-        self._evict(self._limiter.heard(fd, owner))
+        self._evict(self._limiter.record_owner(fd, owner))
 
-    def end(self, fd: int) -> None:
+    def close_connection(self, fd: int) -> None:
         """Close a connection if it is open.
 
         Its first message may be read before the monitor reports the connection, so pending events are processed if the
         descriptor is unknown.
         """
-        if fd not in self._open:
+        if fd not in self._open_connections:
             self.read_connection_events()
-        connection = self._open.get(fd)
+        connection = self._open_connections.get(fd)
         if connection is not None:
-            tcp_inspection.shut(fd, connection.address)
+            tcp_inspection.shut_down_connection(fd, connection.address)
 
-    def end_all_but(self, spared: Collection[int]) -> None:
+    def close_all_except(self, spared: Collection[int]) -> None:
         """Close all connections except those in `spared`. Legitimate peers reconnect immediately."""
-        for fd, connection in self._open.items():
+        for fd, connection in self._open_connections.items():
             if fd not in spared:
-                tcp_inspection.shut(fd, connection.address)
+                tcp_inspection.shut_down_connection(fd, connection.address)
 
     def _evict(self, excess: Iterable[ExcessConnection]) -> None:
         for fd, owner in excess:
-            connection = self._open.get(fd)
+            connection = self._open_connections.get(fd)
             if connection is not None:
                 self._evicted_fds.add(fd)
-                tcp_inspection.shut(fd, connection.address)
-                self._refuse(rejection_log.TOO_MANY, connection.address, owner)
+                tcp_inspection.shut_down_connection(fd, connection.address)
+                self._report_refusal(rejection_log.TOO_MANY, connection.address, owner)
 
     def close(self) -> None:
         """Stop monitoring. Call this before closing the listening socket."""

@@ -16,7 +16,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.sockets import CALL_EVENTS, Context, Socket, call_again, event_of, monitor
+from nodes.transport.sockets import CALL_EVENTS, Context, Socket, decode_monitor_event, monitor, reconnect
 
 RECONNECT_AFTER_US: Final = 250_000
 """How long to wait for libzmq to reconnect by itself."""
@@ -45,12 +45,12 @@ class Reconnector:
         self._context = context
         self._connections: dict[Socket, _OutgoingConnection] = {}
 
-    def keep(self, socket: Socket) -> None:
+    def watch_socket(self, socket: Socket) -> None:
         """Start monitoring the socket, so that it is reconnected when necessary."""
         state = self._connections[socket] = _OutgoingConnection(monitor(self._context, socket, CALL_EVENTS))
         self._loop.register(state.events, partial(self._on_ready, state))
 
-    def drop(self, socket: Socket) -> None:
+    def unwatch_socket(self, socket: Socket) -> None:
         """Stop monitoring the socket. Call this before closing it."""
         state = self._connections.pop(socket)
         self._loop.unregister(state.events)
@@ -73,7 +73,7 @@ class Reconnector:
         ]  # fmt: skip
         for socket, state in abandoned:
             state.lost_us = None
-            endpoint = call_again(socket)
+            endpoint = reconnect(socket)
             if not state.is_logged:
                 state.is_logged = True
                 logger().warning("reconnecting to a peer that sent invalid data", endpoint=endpoint)
@@ -81,7 +81,7 @@ class Reconnector:
 
     def _on_ready(self, state: _OutgoingConnection, now: ClockReading) -> None:
         for frames in drain(state.events):
-            event, _ = event_of(frames)
+            event, _ = decode_monitor_event(frames)
             state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 state.is_logged = False

@@ -54,9 +54,9 @@ class RejectionLog(Collector):
         self.counts: Counter[tuple[str, str]] = Counter(
             {(name, reason): 0 for name in listener_names for reason in REASONS}
         )
-        self._second = 0
+        self._current_second = 0
         self._logged_count = 0
-        self._not_logged = 0
+        self._suppressed_count = 0
 
     def add(
         self, listener_name: str, reason: str, now_us: int, *, address: str, key: str | None = None, why: str = ""
@@ -71,16 +71,16 @@ class RejectionLog(Collector):
         """
         self.counts[listener_name, reason] += 1
         second = now_us // 1_000_000
-        if second != self._second:
-            if self._not_logged:
-                logger().warning("peers refused", not_told_one_by_one=self._not_logged)
-            self._second, self._logged_count, self._not_logged = second, 0, 0
+        if second != self._current_second:
+            if self._suppressed_count:
+                logger().warning("peers refused", not_told_one_by_one=self._suppressed_count)
+            self._current_second, self._logged_count, self._suppressed_count = second, 0, 0
         if self._logged_count < LOGGED_A_SECOND_MAX:
             self._logged_count += 1
             fields = {"why": why} if why else {}
             logger().warning("peer refused", socket=listener_name, reason=reason, address=address, key=key, **fields)
         else:
-            self._not_logged += 1
+            self._suppressed_count += 1
 
     def collect(self) -> Iterator[Metric]:
         family = CounterMetricFamily(

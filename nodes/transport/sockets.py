@@ -163,17 +163,17 @@ def context(principals: int = 1) -> Context:
 
     Terminating the context waits briefly for replies to reach clients, and for no other peer.
     """
-    return prepared(zmq.Context(io_threads=_THREADS), principals)
+    return configure_context(zmq.Context(io_threads=_THREADS), principals)
 
 
-def prepared(context: AnyContext, principals: int = 1) -> AnyContext:
+def configure_context(context: AnyContext, principals: int = 1) -> AnyContext:
     """Configure a new context of any kind with enough sockets for the given number of principals."""
-    _seed()
+    _seed_libc_random()
     context.set(zmq.MAX_SOCKETS, min(SOCKETS_MAX * principals, LIBZMQ_SOCKETS_MAX))
     return context
 
 
-def _seed() -> None:
+def _seed_libc_random() -> None:
     """Seed the C library's rand(), which libzmq 4.3.5 uses without seeding.
 
     A ROUTER assigns consecutive routing ids, starting at a value from rand(). A peer that claims an id before it is
@@ -202,7 +202,7 @@ def request_router(
     context: Context, endpoint: str, security: SocketSecurity, door: str = listener_names.REQUESTS
 ) -> Socket:
     """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
-    router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    router = _create_socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.AFFINITY, _CLIENTS_THREAD)
     router.set(zmq.RCVHWM, UNREAD_MAX)
     router.set(zmq.SNDHWM, ANSWERS_MAX)
@@ -219,7 +219,7 @@ def request_dealer(
 
     While it is disconnected, sending raises zmq.Again instead of queuing for a server that may be dead.
     """
-    return _dealer(context, endpoint, peer, security, messages_max, MESSAGE_BYTES_MAX)
+    return _connect_dealer(context, endpoint, peer, security, messages_max, MESSAGE_BYTES_MAX)
 
 
 def request_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -228,27 +228,27 @@ def request_req(context: Context, endpoint: str, peer: Principal, security: Sock
     A request can be sent before the connection is established; close the socket to cancel it. REQ requires one reply
     per request, so a retry needs a new socket.
     """
-    return _connect(_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
+    return _connect(_create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
 def relaxed_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a REQ socket on which an unanswered request can be sent again. A reply to any copy is accepted."""
-    req = _socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    req = _create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     req.set(zmq.REQ_RELAXED, 1)
     return _connect(req, endpoint, peer, security)
 
 
-def request_line(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def pipelined_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a DEALER for pipelined, ordered requests. They can be sent before the connection is established."""
-    return _connect(_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
+    return _connect(_create_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
-def watched_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> tuple[Socket, Socket]:
+def monitored_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> tuple[Socket, Socket]:
     """Connect a REQ socket like `request_req`, and return it with a monitor socket for ATTEMPT_EVENTS.
 
     The monitor covers the socket's whole lifetime, and reports EVENT_MONITOR_STOPPED after the socket is closed.
     """
-    req = _socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    req = _create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     events = monitor(context, req, ATTEMPT_EVENTS)
     return _connect(req, endpoint, peer, security), events
 
@@ -258,14 +258,14 @@ def watched_req(context: Context, endpoint: str, peer: Principal, security: Sock
 
 def worker_router(context: Context, endpoint: str) -> Socket:
     """Bind the ROUTER socket on which a server's broker hands jobs to its worker processes."""
-    router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    router = _create_socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     return _bind(router, endpoint)
 
 
 def worker_dealer(context: Context, endpoint: str) -> Socket:
     """Connect a worker to its broker. The worker announces that it is ready and takes one request at a time."""
-    dealer = _socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    dealer = _create_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     dealer.connect(endpoint)
     return dealer
 
@@ -275,34 +275,38 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 
 def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes a server's heartbeats to clients."""
-    return _pub(context, endpoint, listener_names.HEARTBEATS, security, BEATS_MAX)
+    return _bind_publisher(context, endpoint, listener_names.HEARTBEATS, security, BEATS_MAX)
 
 
 def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to one server's heartbeats that start with `topic`."""
-    return _sub(context, endpoint, topic, peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX)
+    return _connect_subscriber(
+        context, endpoint, topic, peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX
+    )
 
 
 def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's batches of events. Backups detect and repair dropped ones."""
-    return _pub(context, endpoint, listener_names.BATCHES, security, BATCH_FRAMES_MAX)
+    return _bind_publisher(context, endpoint, listener_names.BATCHES, security, BATCH_FRAMES_MAX)
 
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's batches of events."""
-    return _sub(
+    return _connect_subscriber(
         context, endpoint, b"", peer, security, messages_max=BATCH_FRAMES_MAX, frame_bytes_max=BATCH_FRAME_BYTES_MAX
     )
 
 
 def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket for the primary's heartbeats to backups (beacons), separate so that batches cannot delay them."""
-    return _pub(context, endpoint, listener_names.BEACONS, security, BEATS_MAX)
+    return _bind_publisher(context, endpoint, listener_names.BEACONS, security, BEATS_MAX)
 
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's heartbeats to its backups (beacons)."""
-    return _sub(context, endpoint, b"", peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX)
+    return _connect_subscriber(
+        context, endpoint, b"", peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX
+    )
 
 
 # --- repair and acknowledgements, the witness
@@ -310,22 +314,22 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Socke
 
 def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the primary's socket for backups' acknowledgements and requests for missing batches."""
-    return _router(context, endpoint, listener_names.REPAIR, security, REPAIR_MESSAGES_MAX)
+    return _bind_router(context, endpoint, listener_names.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
 def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a backup to the primary's socket for acknowledgements and requests for missing batches."""
-    return _dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
+    return _connect_dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
 
 
 def witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket on which the witness listens to servers."""
-    return _router(context, endpoint, listener_names.WITNESS, security, MESSAGES_MAX)
+    return _bind_router(context, endpoint, listener_names.WITNESS, security, MESSAGES_MAX)
 
 
 def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Connect a server to the witness. Nothing is queued while the witness is unreachable."""
-    return _dealer(context, endpoint, WITNESS, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
+    return _connect_dealer(context, endpoint, WITNESS, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
 
 # --- authentication, within the process
@@ -333,7 +337,7 @@ def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) ->
 
 def authentication_router(context: Context) -> Socket:
     """Bind the socket that receives libzmq's authentication (ZAP) requests. Raises BindFailed if one already exists."""
-    return _bind(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
+    return _bind(_create_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 
 
 def monitor(context: Context, watched: Socket, event_mask: int = MONITORED) -> Socket:
@@ -344,12 +348,12 @@ def monitor(context: Context, watched: Socket, event_mask: int = MONITORED) -> S
     """
     endpoint = f"inproc://monitor-{next(_monitors)}"
     watched.monitor(endpoint, event_mask)
-    events = _socket(context, zmq.PAIR, EVENTS_MAX, BEAT_FRAME_BYTES_MAX)
+    events = _create_socket(context, zmq.PAIR, EVENTS_MAX, BEAT_FRAME_BYTES_MAX)
     events.connect(endpoint)
     return events
 
 
-def event_of(frames: list[bytes]) -> tuple[int, int]:
+def decode_monitor_event(frames: list[bytes]) -> tuple[int, int]:
     """Decode a monitor message into (event, value)."""
     event, value = _EVENT.unpack(frames[0])
     return event, value
@@ -358,7 +362,7 @@ def event_of(frames: list[bytes]) -> tuple[int, int]:
 # --- shared construction
 
 
-def _socket(context: Context, kind: int, messages_max: int, frame_bytes_max: int) -> Socket:
+def _create_socket(context: Context, kind: int, messages_max: int, frame_bytes_max: int) -> Socket:
     socket: Socket = context.socket(kind)
     socket.set(zmq.LINGER, 0)
     socket.set(zmq.AFFINITY, _OWN_THREAD)
@@ -379,35 +383,37 @@ def _socket(context: Context, kind: int, messages_max: int, frame_bytes_max: int
     return socket
 
 
-def _router(context: Context, endpoint: str, listener: str, security: SocketSecurity, answers_max: int) -> Socket:
-    router = _socket(context, zmq.ROUTER, answers_max, BEAT_FRAME_BYTES_MAX)
+def _bind_router(context: Context, endpoint: str, listener: str, security: SocketSecurity, answers_max: int) -> Socket:
+    router = _create_socket(context, zmq.ROUTER, answers_max, BEAT_FRAME_BYTES_MAX)
     router.set(zmq.RCVHWM, UNHEARD_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     security.listen(router, listener)
     return _bind(router, endpoint)
 
 
-def _pub(context: Context, endpoint: str, listener: str, security: SocketSecurity, messages_max: int) -> Socket:
+def _bind_publisher(
+    context: Context, endpoint: str, listener: str, security: SocketSecurity, messages_max: int
+) -> Socket:
     """Bind an XPUB socket. Unlike PUB, it exposes subscriptions, from which the listener identifies its peers."""
-    pub = _socket(context, zmq.XPUB, messages_max, SUBSCRIPTION_BYTES_MAX)
+    pub = _create_socket(context, zmq.XPUB, messages_max, SUBSCRIPTION_BYTES_MAX)
     pub.set(zmq.XPUB_VERBOSE, 1)
     security.listen(pub, listener)
     return _bind(pub, endpoint)
 
 
-def _dealer(
+def _connect_dealer(
     context: Context, endpoint: str, peer: Principal, security: SocketSecurity, messages_max: int, frame_bytes_max: int
 ) -> Socket:
-    dealer = _socket(context, zmq.DEALER, messages_max, frame_bytes_max)
+    dealer = _create_socket(context, zmq.DEALER, messages_max, frame_bytes_max)
     dealer.set(zmq.IMMEDIATE, 1)
     return _connect(dealer, endpoint, peer, security)
 
 
-def _sub(
+def _connect_subscriber(
     context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity,
     messages_max: int, frame_bytes_max: int,
 ) -> Socket:  # fmt: skip
-    sub = _socket(context, zmq.SUB, messages_max, frame_bytes_max)
+    sub = _create_socket(context, zmq.SUB, messages_max, frame_bytes_max)
     sub.set(zmq.SUBSCRIBE, topic)
     return _connect(sub, endpoint, peer, security)
 
@@ -434,7 +440,7 @@ def _connect(socket: Socket, endpoint: str, peer: Principal, security: SocketSec
     return socket
 
 
-def call_again(socket: Socket) -> str:
+def reconnect(socket: Socket) -> str:
     """Disconnect and reconnect a socket, and return its endpoint."""
     endpoint = bound_endpoint(socket)
     with suppress(zmq.ZMQError):  # libzmq has already dropped the connection

@@ -1,7 +1,7 @@
 """Inspect and shut down libzmq's TCP connections by file descriptor.
 
 libzmq opens and closes connections in its own thread, so a descriptor may have been reused by the time these functions
-run. Inspecting the wrong connection is harmless, and `shut` verifies the peer's address first.
+run. Inspecting the wrong connection is harmless, and `shut_down_connection` verifies the peer's address first.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ _RECEIVED: Final = struct.Struct("=8x96x24xQ")
 def address_of(fd: int) -> str:
     """Return the peer's address as `host:port`, or UNKNOWN_ADDRESS."""
     try:
-        peer = _borrow(fd)
+        peer = _wrap_descriptor(fd)
     except OSError:
         return UNKNOWN_ADDRESS
     try:
-        return _peer_of(peer)
+        return _peer_address(peer)
     except (OSError, ValueError):
         return UNKNOWN_ADDRESS
     finally:
@@ -37,7 +37,7 @@ def address_of(fd: int) -> str:
 def local_port(fd: int) -> int | None:
     """Return the connection's local port, or None if the descriptor is not a connection."""
     try:
-        peer = _borrow(fd)
+        peer = _wrap_descriptor(fd)
     except OSError:
         return None
     try:
@@ -51,7 +51,7 @@ def local_port(fd: int) -> int | None:
 def received_bytes(fd: int) -> int | None:
     """Return the total bytes received on a TCP connection, read or not, or None if there is no connection."""
     try:
-        peer = _borrow(fd)
+        peer = _wrap_descriptor(fd)
     except OSError:
         return None
     try:
@@ -63,11 +63,11 @@ def received_bytes(fd: int) -> int | None:
     return int(_RECEIVED.unpack(info)[0]) if len(info) == _RECEIVED.size else None
 
 
-def shut(fd: int, address: str) -> bool:
+def shut_down_connection(fd: int, address: str) -> bool:
     """Shut down the connection if its peer is `address`, and return whether it did. libzmq closes the descriptor."""
     try:
         with tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, call_with_spare_descriptors(lambda: os.dup(fd))) as peer:
-            if _peer_of(peer) != address:
+            if _peer_address(peer) != address:
                 return False
             peer.shutdown(tcp.SHUT_RDWR)
             return True
@@ -75,7 +75,7 @@ def shut(fd: int, address: str) -> bool:
         return False
 
 
-def _borrow(fd: int) -> tcp.socket:
+def _wrap_descriptor(fd: int) -> tcp.socket:
     """Wrap a descriptor in a socket object, which the caller must detach. Raises OSError for a non-socket.
 
     The address family does not matter; passing one saves Python from looking it up.
@@ -83,6 +83,6 @@ def _borrow(fd: int) -> tcp.socket:
     return tcp.socket(tcp.AF_INET, tcp.SOCK_STREAM, 0, fd)
 
 
-def _peer_of(peer: tcp.socket) -> str:
+def _peer_address(peer: tcp.socket) -> str:
     host, port, *_ = peer.getpeername()
     return f"{host}:{port}"

@@ -11,24 +11,26 @@ class TokenBucket:
     The level is stored in millionths of a token.
     """
 
-    __slots__ = ("_at_us", "_burst_micro", "_level_micro", "_per_s")
+    __slots__ = ("_capacity_microtokens", "_level_microtokens", "_refilled_us", "_tokens_per_s")
 
     def __init__(self, per_s: int, burst: int, now_us: int) -> None:
-        self._per_s = per_s
-        self._burst_micro = self._level_micro = burst * _MICRO
-        self._at_us = now_us
+        self._tokens_per_s = per_s
+        self._capacity_microtokens = self._level_microtokens = burst * _MICRO
+        self._refilled_us = now_us
 
     def available(self, now_us: int) -> int:
         """Return the number of whole tokens at `now_us` (µs since boot). A clock that goes backward adds none."""
-        if now_us > self._at_us:
-            self._level_micro = min(self._burst_micro, self._level_micro + (now_us - self._at_us) * self._per_s)
-            self._at_us = now_us
-        return self._level_micro // _MICRO
+        if now_us > self._refilled_us:
+            self._level_microtokens = min(
+                self._capacity_microtokens, self._level_microtokens + (now_us - self._refilled_us) * self._tokens_per_s
+            )
+            self._refilled_us = now_us
+        return self._level_microtokens // _MICRO
 
     def take(self, tokens: int) -> None:
         """Remove tokens. The level may become negative, and then refills from there."""
-        self._level_micro -= tokens * _MICRO
+        self._level_microtokens -= tokens * _MICRO
 
     def ready_us(self, tokens: int = 1) -> int:
         """Return the time, in µs since boot, at which `tokens` tokens are available."""
-        return self._at_us + max(0, -(-(tokens * _MICRO - self._level_micro) // self._per_s))
+        return self._refilled_us + max(0, -(-(tokens * _MICRO - self._level_microtokens) // self._tokens_per_s))

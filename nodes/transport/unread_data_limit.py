@@ -103,7 +103,7 @@ class UnreadDataLimiter:
     def __init__(self) -> None:
         self._ports: dict[int, _MonitoredPort] = {}
         self._accounted_bytes: dict[int, int] = {}
-        self._checked_s = time.monotonic()
+        self._last_check_s = time.monotonic()
         self._closed = Event()
         self._thread: Thread | None = None
 
@@ -133,10 +133,10 @@ class UnreadDataLimiter:
         for port in ports.values():
             listener_fds, port.listener.heard = port.listener.heard, set()
             active_fds |= listener_fds
-        before_s, self._checked_s = self._checked_s, time.monotonic()
-        heartbeats_bytes = int((self._checked_s - before_s) * HEARTBEATS_BYTES_PER_S)
+        before_s, self._last_check_s = self._last_check_s, time.monotonic()
+        heartbeats_bytes = int((self._last_check_s - before_s) * HEARTBEATS_BYTES_PER_S)
         before, self._accounted_bytes = self._accounted_bytes, {}
-        for fd in _descriptors():
+        for fd in _open_descriptors():
             received_bytes = tcp_inspection.received_bytes(fd)
             if received_bytes is None:
                 continue
@@ -155,17 +155,17 @@ class UnreadDataLimiter:
             resident_bytes = 0
             while not self._closed.wait(GROWTH_CHECK_S):
                 before, resident_bytes = resident_bytes, int(os.pread(memory.fileno(), 64, 0).split()[1]) * PAGESIZE
-                if resident_bytes > before + GROWTH_BYTES or time.monotonic() >= self._checked_s + CHECK_S:
+                if resident_bytes > before + GROWTH_BYTES or time.monotonic() >= self._last_check_s + CHECK_S:
                     self.check()
 
 
 def _disconnect(fd: int, port: _MonitoredPort) -> None:
     address, owner = tcp_inspection.address_of(fd), port.listener.owner_of(fd)
-    if tcp_inspection.shut(fd, address):
+    if tcp_inspection.shut_down_connection(fd, address):
         port.ended.append(DroppedConnection(port.listener.name, address, owner))
 
 
-def _descriptors() -> Iterable[int]:
+def _open_descriptors() -> Iterable[int]:
     try:
         return map(int, call_with_spare_descriptors(lambda: os.listdir(_DESCRIPTORS)))
     except OSError:  # out of descriptors; retry at the next check

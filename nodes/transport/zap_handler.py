@@ -57,8 +57,8 @@ class ZapHandler:
         self._loop = loop
         self._context = context
         self._callbacks: dict[str, Judge] = {}
-        self._zap: zmq.Socket[bytes] | None = None
-        self._refusals: deque[tuple[int, tuple[bytes, ...]]] = deque(maxlen=PEERS_MAX)
+        self._zap_socket: zmq.Socket[bytes] | None = None
+        self._delayed_refusals: deque[tuple[int, tuple[bytes, ...]]] = deque(maxlen=PEERS_MAX)
         """Delayed replies and their due times. If one is dropped, the handshake timeout closes its connection."""
         self.is_shut = False
         """If True, ZAP requests go unanswered and new peers keep waiting.
@@ -67,32 +67,32 @@ class ZapHandler:
         port.
         """
 
-    def ask(self, local_principal: Principal, callback: Judge) -> None:
+    def register_callback(self, local_principal: Principal, callback: Judge) -> None:
         """Register the callback that decides which peers may connect to the listeners of `local_principal`."""
-        if self._zap is None:
-            self._zap = authentication_router(self._context)
-            self._loop.register(self._zap, self._on_request)
+        if self._zap_socket is None:
+            self._zap_socket = authentication_router(self._context)
+            self._loop.register(self._zap_socket, self._on_request)
         self._callbacks[str(local_principal)] = callback
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` is next due, or None."""
-        return self._refusals[0][0] if self._refusals else None
+        return self._delayed_refusals[0][0] if self._delayed_refusals else None
 
     def tick(self, now: ClockReading) -> None:
         """Disconnect the refused peers whose delay has expired."""
-        while self._refusals and now.boot_us >= self._refusals[0][0]:
-            self._send(self._refusals.popleft()[1])
+        while self._delayed_refusals and now.boot_us >= self._delayed_refusals[0][0]:
+            self._send(self._delayed_refusals.popleft()[1])
 
     def close(self) -> None:
         """Stop the traffic monitor and close the ZAP socket. Call this after closing the listeners."""
         self.inbound.close()
-        if self._zap is not None:
-            self._loop.unregister(self._zap)
-            self._zap.close()
+        if self._zap_socket is not None:
+            self._loop.unregister(self._zap_socket)
+            self._zap_socket.close()
 
     def _on_request(self, now: ClockReading) -> None:
-        assert self._zap is not None
-        for frames in drain(self._zap):
+        assert self._zap_socket is not None
+        for frames in drain(self._zap_socket):
             if self.is_shut:
                 continue
             envelope, request = frames[:ENVELOPE_FRAMES], frames[ENVELOPE_FRAMES:]
@@ -110,11 +110,11 @@ class ZapHandler:
         user_id = self._callbacks[local_principal](listener, credentials[0], address.decode(), now)
         if user_id is None:
             refusal = *envelope, VERSION, request_id, DISCONNECT, b"not allowed", b"", b""
-            self._refusals.append((now.boot_us + REFUSAL_DELAY_US, refusal))
+            self._delayed_refusals.append((now.boot_us + REFUSAL_DELAY_US, refusal))
         else:
             self._send((*envelope, VERSION, request_id, b"200", b"OK", user_id.encode(), b""))
 
     def _send(self, frames: tuple[bytes, ...]) -> None:
-        assert self._zap is not None
+        assert self._zap_socket is not None
         with suppress(zmq.Again):  # the peer has disconnected in the meantime
-            self._zap.send_multipart(frames, zmq.NOBLOCK)
+            self._zap_socket.send_multipart(frames, zmq.NOBLOCK)

@@ -24,17 +24,17 @@ from es.log.base import NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from nodes.config.cluster import CHAT, ClusterConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import write_web_backup
-from ops.cluster.status_polling import Plain, observe
-from ops.config.application_lookup import kinds_of, principals_of
-from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster, write_whole
-from ops.log.audit import broken_rules
+from ops.cluster.status_polling import Plain, fetch_cluster_status
+from ops.config.application_lookup import initial_principals, principal_kinds
+from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster_directory, write_file_atomically
+from ops.log.audit import find_rule_violations
 from ops.log.backup_directory import (
     COMPLETE,
     CONTENTS,
@@ -44,16 +44,16 @@ from ops.log.backup_directory import (
     SIGNERS,
     TIME,
     BackupCompletionMarker,
-    read_marker,
+    read_completion_marker,
 )
-from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.copying import append_committed
-from ops.log.most_recent_log import choose_log
-from ops.log.reader import committed, end_of_reading, logs_here, opened
-from ops.log.subprocess_reader import from_child
+from ops.log.checkpoint_evidence import CheckpointEvidence, collect_checkpoint_evidence
+from ops.log.copying import append_committed_batches
+from ops.log.most_recent_log import choose_longest_log
+from ops.log.reader import committed_batches, last_seq_to_read, local_log_directories, open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option
-from ops.terminal.output import count
+from ops.terminal.output import format_count
 from ops.terminal.wrapping import echo
 
 
@@ -79,16 +79,16 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    local_logs = logs_here(config)
+    local_logs = local_log_directories(config)
     started_us = time.time_ns() // 1_000
-    servers = observe(config)["servers"]  # before copying, so that later events do not count as missing
+    servers = fetch_cluster_status(config)["servers"]  # before copying, so that later events do not count as missing
     for data in local_logs:
         verify_in_child(data)
-    source = from_child(directory, partial(choose_log, config, local_logs))
+    source = call_in_child_process(directory, partial(choose_longest_log, config, local_logs))
     # Collect the checkpoints before copying the log, so that the copy covers them.
-    checkpoint_evidence = evidence(source.data_dir, config)
+    checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
     _set_aside_restored_backup(directory, target)
-    from_child(
+    call_in_child_process(
         source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id, final=final)
     )
     _copy_settings(config, directory, target)
@@ -98,13 +98,13 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     local = next(server for server in servers if server["data"] == str(source.data_dir))
     is_current = local["ready"] or len(source.replicas) == len(config.servers)
     if is_current:  # otherwise the time of the previous backup still applies
-        write_whole(target / TIME, f"{started_us}\n")
-    write_whole(target / COMPLETE, json.dumps(complete._asdict()))
+        write_file_atomically(target / TIME, f"{started_us}\n")
+    write_file_atomically(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
     if not is_current:
         _check_remote_servers(local, servers, target, complete.seq)
-    click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
-    if is_cluster(directory / CHAT):
+    click.echo(f"{target}: {format_count(complete.seq, 'event')}, complete")
+    if is_cluster_directory(directory / CHAT):
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
 
 
@@ -115,7 +115,7 @@ def _set_aside_restored_backup(directory: Path, target: Path) -> None:
     """
     if not (directory / RESTORED_FROM_FILE).exists() or not (target / COMPLETE).exists():
         return
-    old_cluster_id = read_marker(target).cluster_id
+    old_cluster_id = read_completion_marker(target).cluster_id
     if old_cluster_id != (directory / RESTORED_FROM_FILE).read_text(encoding="utf-8").strip():
         return
     archive = target / f"before-restore-{old_cluster_id}"
@@ -138,7 +138,7 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str, *, final: 
         copy = LmdbLog.open(target / LOG)
     except LogMissing:
         copy = LmdbLog.create(target / LOG, NodeIdentity(cluster_id, "backup", secrets.token_hex(8)))
-    with closing(copy), opened(source) as log:
+    with closing(copy), open_log_readonly(source) as log:
         head = copy.head()
         last = log.batch_at(head.seq)
         is_ours = copy.identity.cluster_id == cluster_id and (
@@ -151,8 +151,8 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str, *, final: 
             )
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
-        end_seq = log.head().seq if final else end_of_reading(log, held)
-        append_committed(copy, committed(log, head.seq + 1, end_seq))
+        end_seq = log.head().seq if final else last_seq_to_read(log, held)
+        append_committed_batches(copy, committed_batches(log, head.seq + 1, end_seq))
 
 
 def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
@@ -161,7 +161,7 @@ def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, 
     furthest = max(servers, key=lambda server: server["commit"] or 0)
     if (furthest["commit"] or 0) > seq:
         raise CommandExit(
-            f"{target} has only {seq} of {count(furthest['commit'], 'event')}, because {cause}: "
+            f"{target} has only {seq} of {format_count(furthest['commit'], 'event')}, because {cause}: "
             f"back up again once it is running and in sync, or on the machine of server {furthest['name']}",
             UNREACHABLE,
         )
@@ -176,14 +176,14 @@ def verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | 
     """
     verify_in_child(data)
 
-    def check() -> tuple[BackupCompletionMarker, Sequence[Any]]:
-        with opened(data) as log:
+    def check_copied_log() -> tuple[BackupCompletionMarker, Sequence[Any]]:
+        with open_log_readonly(data) as log:
             end = log.commit_seq() if complete is None else complete.seq
             last = log.batch_at(end)
             marker = BackupCompletionMarker(cluster_id, end, "" if last is None else last.hash.hex())
-            return marker, broken_rules(log, commit_seq=end)
+            return marker, find_rule_violations(log, commit_seq=end)
 
-    marker, broken = from_child(data, check)
+    marker, broken = call_in_child_process(data, check_copied_log)
     if complete is not None and marker != complete:
         raise LogDamaged(f"{data} is not what was backed up: the event at seq {complete.seq} differs")
     if broken:
@@ -196,7 +196,7 @@ def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, ta
     """Store each server's newest checkpoint up to `end_seq` with its public key, so that the backup can be verified."""
     newest = {
         signed_checkpoint.checkpoint.node: signed_checkpoint
-        for signed_checkpoint in checkpoints.genuine()
+        for signed_checkpoint in checkpoints.verified_checkpoints()
         if signed_checkpoint.checkpoint.seq <= end_seq
     }
     (target / SIGNERS).mkdir(exist_ok=True)
@@ -204,7 +204,9 @@ def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, ta
         if public_keys.signing is not None and public_keys.principal.name in newest:
             save_allowed(target / SIGNERS, public_keys)
     for node, signed_checkpoint in newest.items():
-        checkpoint_files.replace(checkpoint_files.head_path(target / LOG, node), [signed_checkpoint], durable=True)
+        checkpoint_files.replace(
+            checkpoint_files.newest_checkpoints_path(target / LOG, node), [signed_checkpoint], durable=True
+        )
 
 
 # -- configuration, keys and program numbers
@@ -212,13 +214,13 @@ def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, ta
 
 def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None:
     without_secrets = replace(config, engine=config.engine and config.engine.redacted())
-    write_whole(target / "aulario.toml", render(without_secrets, directory))
+    write_file_atomically(target / "aulario.toml", render_toml(without_secrets, directory))
     if config.catalog is not None:
         shutil.copy(config.catalog, target / ROOMS)
     (target / "keys").mkdir(exist_ok=True)
-    regenerated = {*principals_of(config), WITNESS}  # even a NATS cluster is restored with a witness
+    regenerated = {*initial_principals(config), WITNESS}  # even a NATS cluster is restored with a witness
     for path in allowed_directory(config.keys).glob("*.toml"):
-        public_keys = load_public(path, kinds_of(config))
+        public_keys = load_public(path, principal_kinds(config))
         if public_keys.principal not in regenerated:
             save_allowed(target / "keys", public_keys)
     for path in allowed_directory(target / "keys").glob("*.toml"):

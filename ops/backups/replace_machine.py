@@ -19,21 +19,21 @@ from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import PROCESS_KINDS, create_machine_keys, recorded_fingerprints, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys, save_allowed
 from nodes.keys.secret_keys import stored_secrets
-from ops.cluster.grants.commands import open_store, warn_if_local
+from ops.cluster.grants.commands import open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.store import COMPROMISED
 from ops.cluster.machines import bundle
-from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, principals_on
+from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
 from ops.cluster.status_machines import connected_processes
-from ops.cluster.status_polling import label, observe
-from ops.config.application_lookup import kinds_of
-from ops.config.directory import next_config
+from ops.cluster.status_polling import fetch_cluster_status, process_label
+from ops.config.application_lookup import principal_kinds
+from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host
-from ops.config.machines import Machine, find_machine, machines_of
+from ops.config.machines import Machine, find_machine, list_machines
 from ops.log.program_ids import read_program_ids
-from ops.log.reader import logs_here
+from ops.log.reader import local_log_directories
 from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
 from ops.terminal.options import FILE_THERE, directory_option
-from ops.terminal.output import count
+from ops.terminal.output import format_count
 from ops.terminal.wrapping import echo
 
 REPLACEMENT_FILE: Final = "replacement.json"
@@ -62,12 +62,12 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
       aulario replace-machine b --dir cluster
     """
     directory = directory.absolute()
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     machine = find_machine(config, name)
-    local_logs = logs_here(config)
+    local_logs = local_log_directories(config)
     _check_replaceable(config, machine, compromised=compromised)
     program_ids = read_program_ids(local_logs[0]) if machine.faculties else {}
-    unrecorded_keys = _unrecorded_keys(config)
+    unrecorded_keys = _find_unrecorded_keys(config)
     also_revoke = []
     if config.servers[0] in machine.servers and not recorded_fingerprints(config.keys, name):
         # Clusters installed without bundles kept the default users' keys on the first machine.
@@ -78,24 +78,24 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         contents, announcement = Path(contents_name), Path(announcement_name)
         keys = contents / bundle.KEYS
         copy_public_keys(config.keys, keys)
-        new_keys = create_machine_keys(keys, principals_on(machine, config), AllowList(keys))
+        new_keys = create_machine_keys(keys, machine_principals(machine, config), AllowList(keys))
         revoked = [key.fingerprint for key in replace_machine_keys(keys, name, new_keys, also_revoke)]
         copy_settings(config, directory, machine, contents / bundle.CLUSTER)
         add_program_ids(contents, machine, program_ids)
-        bundle.pack(contents, bundle_path)
+        bundle.pack_bundle(contents, bundle_path)
 
         for key in new_keys:
             save_allowed(announcement, key)
         (announcement / REPLACEMENT_FILE).write_bytes(
             msgspec.json.encode(Replacement(config.cluster_id, name, revoked))
         )
-        bundle.pack(announcement, keys_path)
-    _apply(config, name, new_keys, revoked)
+        bundle.pack_bundle(announcement, keys_path)
+    _apply_key_replacement(config, name, new_keys, revoked)
     _review_grants(config, directory, name, compromised=compromised)
 
     if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
         echo(f"still allowed; revoke any whose secret was on the old machine: {', '.join(other_owners)}")
-    for other in machines_of(config):
+    for other in list_machines(config):
         if other != machine and not is_local_host(other.host):
             echo(
                 f"next: copy {keys_path} to {other.host}, and run `aulario accept-machine {keys_path}` there", err=True
@@ -115,10 +115,10 @@ def accept_machine(path: Path, directory: Path) -> None:
     Example:
       aulario accept-machine b.keys --dir cluster
     """
-    config = next_config(directory.absolute())
+    config = load_next_start_config(directory.absolute())
     with TemporaryDirectory() as temporary:
         contents = Path(temporary)
-        bundle.unpack(path, contents)
+        bundle.unpack_bundle(path, contents)
         if not (contents / REPLACEMENT_FILE).exists():
             raise CommandExit(f"{path} is a machine's bundle; pass the .keys file that was written with it", USAGE)
         replacement = msgspec.json.decode((contents / REPLACEMENT_FILE).read_bytes(), type=Replacement)
@@ -132,12 +132,14 @@ def accept_machine(path: Path, directory: Path) -> None:
         current = allow_list.newest(key.principal)
         if key.principal.kind in PROCESS_KINDS and current is not None and current.created > key.created:
             raise CommandExit(f"{path} is outdated: {key.principal} has a newer key; use the latest file", REFUSED)
-    _apply(config, replacement.machine, new_keys, replacement.revoked)
+    _apply_key_replacement(config, replacement.machine, new_keys, replacement.revoked)
 
 
-def _apply(config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], also_revoke: Sequence[str]) -> None:
+def _apply_key_replacement(
+    config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], also_revoke: Sequence[str]
+) -> None:
     revoked_keys = replace_machine_keys(config.keys, name, new_keys, also_revoke)
-    click.echo(f"machine {name}: allowed {count(len(new_keys), 'new key')}, revoked {len(revoked_keys)}")
+    click.echo(f"machine {name}: allowed {format_count(len(new_keys), 'new key')}, revoked {len(revoked_keys)}")
     for key in new_keys:
         if key.signing is not None:
             click.echo(f"new key: {key.principal} {key.fingerprint}")
@@ -145,12 +147,12 @@ def _apply(config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], als
 
 def _review_grants(config: ClusterConfig, directory: Path, name: str, *, compromised: bool) -> None:
     """List the links, tokens and feeds that were created on a machine, and revoke them if it was compromised."""
-    store = open_store(config, directory)
-    grants = store.created_on(name)
+    store = open_grant_store(config, directory)
+    grants = store.grants_created_on(name)
     if not grants:
         return
     if compromised:
-        warn_if_local(store.revoke(grants, reason=COMPROMISED), "the revocation applies")
+        warn_if_not_replicated(store.revoke(grants, reason=COMPROMISED), "the revocation applies")
         click.echo(f"revoked, because they were created on machine {name}:")
     else:
         click.echo(f"created on machine {name}, and still valid unless you repeat this with --compromised:")
@@ -171,7 +173,7 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
         raise CommandExit("replacing the witness needs a planned outage; see aulario replace-witness --help", REFUSED)
 
     names = {server.name for server in machine.servers}
-    status = observe(config)
+    status = fetch_cluster_status(config)
     in_sync = status.get("witness", {}).get("in_sync")
     if in_sync and set(in_sync) <= names:
         raise CommandExit(
@@ -181,7 +183,7 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
         )
     connected = connected_processes(status)  # its HTTP port may be closed to this machine
     servers = [server for server in status["servers"] if server["name"] in names]
-    if not any(server["alive"] or label(server) in connected for server in servers):
+    if not any(server["alive"] or process_label(server) in connected for server in servers):
         return
     if not compromised:
         raise CommandExit(f"machine {machine.name} is still running; stop it first, or pass --compromised", REFUSED)
@@ -193,10 +195,10 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
         )
 
 
-def _unrecorded_keys(config: ClusterConfig) -> list[PublicKeys]:
+def _find_unrecorded_keys(config: ClusterConfig) -> list[PublicKeys]:
     """Return the allowed keys of people and programs that came from no bundle, and whose secrets are not here."""
     known = recorded_fingerprints(config.keys)
-    for secret in stored_secrets(config.keys, kinds_of(config)):
+    for secret in stored_secrets(config.keys, principal_kinds(config)):
         if secret.public is not None:
             known.add(secret.public.fingerprint)
     allowed_keys = AllowList(config.keys).all()

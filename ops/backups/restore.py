@@ -11,30 +11,30 @@ from pathlib import Path
 import click
 
 from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig
-from nodes.config.file import load, render
-from nodes.keys.key_management import make_missing
+from nodes.config.file import load, render_toml
+from nodes.keys.key_management import create_missing_keys
 from nodes.replication.datadir import initialise, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.command import verify_copy
 from ops.backups.web_files import print_restored_grants, read_web_backup, restore_grants
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
 from ops.cluster.machines.options import machine_option
-from ops.config.application_lookup import principals_of
-from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_whole
-from ops.config.machines import machines_of, with_hosts
-from ops.config.sample_faculties import faculty_names
+from ops.config.application_lookup import initial_principals
+from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_file_atomically
+from ops.config.machines import config_with_hosts, list_machines
+from ops.config.sample_faculties import sample_faculty_names
 from ops.log import backup_directory
-from ops.log.backup_directory import LOG, PROGRAMS, read_marker
+from ops.log.backup_directory import LOG, PROGRAMS, read_completion_marker
 from ops.log.copying import restore_log
 from ops.log.log_point import LOG_POINT, LogPoint
 from ops.log.most_recent_log import LogSource
-from ops.log.program_ids import create_registry, read_program_ids
-from ops.log.reader import opened
-from ops.log.subprocess_reader import from_child
+from ops.log.program_ids import create_program_registry, read_program_ids
+from ops.log.reader import open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
 from ops.terminal.options import DIRECTORY, pasteable_command, pasteable_option
-from ops.terminal.output import count
-from ops.terminal.time_zone import show_times_in
+from ops.terminal.output import format_count
+from ops.terminal.time_zone import set_display_zone
 
 
 @click.command()
@@ -61,15 +61,17 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     directory = directory.absolute()
     if directory.exists() and any(directory.iterdir()):
         raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
-    complete = read_marker(target)
+    complete = read_completion_marker(target)
     verify_copy(target / LOG, complete.cluster_id, complete)
     web = read_web_backup(target)
-    config = _restored_config(directory, target)
+    config = _build_restored_config(directory, target)
     if hosts:
-        config = with_hosts(config, hosts)
-    show_times_in(config.time_zone)
+        config = config_with_hosts(config, hosts)
+    set_display_zone(config.time_zone)
     end_seq = (
-        complete.seq if at is None else from_child(target / LOG, partial(_resolve, at, target / LOG, complete.seq))
+        complete.seq
+        if at is None
+        else call_in_child_process(target / LOG, partial(_resolve_restore_seq, at, target / LOG, complete.seq))
     )
 
     directory.mkdir(parents=True, exist_ok=True)
@@ -88,15 +90,17 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
             faculty.data.mkdir(parents=True, exist_ok=True)
             shutil.copy(registry, faculty.data / PROGRAMS_FILE)
         else:
-            create_registry(faculty.data, program_ids.get(faculty.id, {}))
-    write_whole(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
-    write_whole(config_path(directory), render(config, directory, for_editing=True))
+            create_program_registry(faculty.data, program_ids.get(faculty.id, {}))
+    write_file_atomically(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
+    write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
     bundles = {}
-    if config.application == ROOMS and len(machines_of(config)) > 1:
+    if config.application == ROOMS and len(list_machines(config)) > 1:
         bundles = write_bundles(config, directory, directory, program_ids)
-    make_missing(config.keys, principals_of(config))  # only now, so that no bundle allows this directory's keys
+    create_missing_keys(
+        config.keys, initial_principals(config)
+    )  # only now, so that no bundle allows this directory's keys
 
-    click.echo(f"{directory}: cluster {config.cluster_id}, {count(end_seq, 'event')}")
+    click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
     print_restored_grants(grants, directory)
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     if bundles:
@@ -109,10 +113,10 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     click.echo(f"or, {purpose}: {start} --base-port {other_port}", err=True)
 
 
-def _resolve(point: LogPoint, data: Path, commit_seq: int) -> int:
+def _resolve_restore_seq(point: LogPoint, data: Path, commit_seq: int) -> int:
     """Return the last event to restore. Raise CommandExit unless it ends a batch, since a batch has a single hash."""
-    with opened(data) as log:
-        seq = point.resolve(log, commit_seq)
+    with open_log_readonly(data) as log:
+        seq = point.resolve_seq(log, commit_seq)
         batch = log.batch_at(seq)
     if batch is not None and batch.last_seq != seq:
         raise CommandExit(
@@ -124,9 +128,9 @@ def _resolve(point: LogPoint, data: Path, commit_seq: int) -> int:
     return seq
 
 
-def _restored_config(directory: Path, target: Path) -> ClusterConfig:
+def _build_restored_config(directory: Path, target: Path) -> ClusterConfig:
     """Return the backup's configuration with a new cluster id, and with all its data in `directory`."""
-    config = load(target / "aulario.toml", {}, {}, root=directory, names=faculty_names())
+    config = load(target / "aulario.toml", {}, {}, root=directory, names=sample_faculty_names())
     return replace(
         config,
         cluster_id=f"aulario-{secrets.token_hex(4)}",

@@ -18,19 +18,19 @@ from msgspec import Meta, Struct
 from es.codec import BatchBuilder
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.grants.commands import open_log
+from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
 from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
 from ops.cluster.grants.store import GrantStore
-from ops.config.directory import write_whole
+from ops.config.directory import write_file_atomically
 from ops.log.backup_directory import LOG, WEB
-from ops.log.copying import append_committed
-from ops.log.reader import committed, opened
-from ops.log.subprocess_reader import from_child
+from ops.log.copying import append_committed_batches
+from ops.log.reader import committed_batches, open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import count, printable
+from ops.terminal.output import format_count, printable_text
 from projections.rooms.directory.events import GrantsRevoked
 from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
 from projections.rooms.directory.state import Directory
@@ -77,16 +77,16 @@ def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> No
     files = GrantFiles(directory)
     # Read the files before the log, because a web interface moves their contents into the log.
     revoked = set(files.revocations())
-    grants = GrantStore(config, directory, GrantLog(config)).all()
-    store = GrantStore(config, directory, open_log(config))
-    grants += store.all()
+    grants = GrantStore(config, directory, GrantLog(config)).list_valid_grants()
+    store = GrantStore(config, directory, open_grant_log(config))
+    grants += store.list_valid_grants()
     revoked.update(store.log.directory.revoked)
 
     feeds = {}
-    if (previous := _read_previous(target)) is not None:
+    if (previous := _read_previous_web_backup(target)) is not None:
         revoked.update(previous.revoked)
         # Releases that wrote format 1 recorded a revocation only by deleting the feed's file.
-        if previous.format > 1 or not files.has_had(FEED):
+        if previous.format > 1 or not files.has_ever_stored(FEED):
             feeds = {feed.hash: feed for feed in previous.feeds}
     tokens = {}
     for grant in grants:
@@ -97,10 +97,10 @@ def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> No
     kept = [feed for feed in feeds.values() if grant_id_of(feed.hash) not in revoked]
     kept.sort(key=lambda feed: feed.created_us)
     web = WebBackup(FORMAT, kept, list(tokens.values()), sorted(revoked))
-    write_whole(target / WEB, msgspec.json.encode(web).decode(), mode=0o600)
+    write_file_atomically(target / WEB, msgspec.json.encode(web).decode(), mode=0o600)
 
 
-def _read_previous(target: Path) -> WebBackup | None:
+def _read_previous_web_backup(target: Path) -> WebBackup | None:
     try:
         return read_web_backup(target)
     except CommandExit:
@@ -128,7 +128,9 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     The whole backup decides which feeds stay, so that restoring an earlier moment does not revive a revoked URL.
     """
     data = config.server(config.preferred).data
-    latest, restored = (from_child(log, partial(_read_directory, log)) for log in (target / LOG, data))
+    latest, restored = (
+        call_in_child_process(log, partial(_read_directory_from_log, log)) for log in (target / LOG, data)
+    )
     revoked = {*latest.revoked, *(web.revoked if web else ())}
 
     kept = [feed for feed in _feeds_in_backup(web, latest) if feed.id not in revoked]
@@ -141,7 +143,7 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     others = {grant_id: grant for grant_id, grant in others.items() if grant.kind != FEED}
     if restored.is_active:
         ending_ids = sorted((others.keys() | revoked) - restored.revoked.keys())
-        from_child(data, partial(_append_revocations, data, ending_ids))
+        call_in_child_process(data, partial(_append_revocations, data, ending_ids))
     ended = [grant for grant in others.values() if grant.id not in revoked and not grant.has_expired]
     logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
     links = [grant for grant in ended if grant.kind == LINK]
@@ -157,9 +159,9 @@ def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[Grant]:
     return list(feeds.values())
 
 
-def _read_directory(data: Path) -> Directory:
-    with opened(data) as log:
-        return RequestHistory.of(committed(log)).directory
+def _read_directory_from_log(data: Path) -> Directory:
+    with open_log_readonly(data) as log:
+        return RequestHistory.of(committed_batches(log)).directory
 
 
 def _append_revocations(data: Path, grant_ids: list[str]) -> None:
@@ -171,7 +173,7 @@ def _append_revocations(data: Path, grant_ids: list[str]) -> None:
             batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
             revocation = GrantsRevoked(tuple(grant_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED)
             batch.add_all(NAME, [event_of(revocation, _ACTOR, "")])
-            append_committed(log, iter([batch.seal()]))
+            append_committed_batches(log, iter([batch.seal()]))
 
 
 def print_restored_grants(grants: RestoredGrants, directory: Path) -> None:
@@ -181,18 +183,18 @@ def print_restored_grants(grants: RestoredGrants, directory: Path) -> None:
         click.echo("Create any that you need again with `aulario web calendar new` and `aulario web token new`.")
         return
     dir_option = pasteable_option("--dir", directory)
-    click.echo(f"Restored {count(len(grants.feeds), 'calendar feed')}{':' if grants.feeds else '.'}")
+    click.echo(f"Restored {format_count(len(grants.feeds), 'calendar feed')}{':' if grants.feeds else '.'}")
     for feed in grants.feeds:
-        click.echo(f"  {printable(feed.describe())}")
+        click.echo(f"  {printable_text(feed.describe())}")
     if grants.feeds:
         click.echo("If a feed was revoked after this backup, its URL works again. Revoke it with:")
         click.echo(f"  {pasteable_command('web calendar revoke', ['ID'], dir_option)}")
     if grants.links:
         click.echo("These sign-in links and sessions have ended. Create new links on the page Access:")
     for link in grants.links:
-        click.echo(f"  {printable(link.describe())}")
+        click.echo(f"  {printable_text(link.describe())}")
     if grants.tokens:
         click.echo("All API tokens have ended. Start the cluster, then create those that you still need:")
     for token in grants.tokens:
         options = [pasteable_option("--as", principal) for principal in token.principals]
-        click.echo(f"  {printable(pasteable_command('web token new', [token.name], *options, dir_option))}")
+        click.echo(f"  {printable_text(pasteable_command('web token new', [token.name], *options, dir_option))}")

@@ -12,17 +12,24 @@ import click
 
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import KINDS, MANAGER, PERSONS, USER
-from nodes.chat.rpc_client import RequestFailed, calling
+from nodes.chat.rpc_client import RequestFailed, open_rpc_client
 from nodes.chat.wire import ShowGroup, ShowUser
 from nodes.keys.key_management import revoke_keys
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import allowed_files, owner_of
-from ops.chat.bootstrap import NOTICES, OPERATOR, ChatLocation, add_user, let_in, place_of
-from ops.chat.command_helpers import WITHIN_S, ask_manager, named, person_argument, person_name, run
-from ops.chat.sign_in_links import link_of
+from ops.chat.bootstrap import NOTICES, OPERATOR, ChatLocation, add_user, create_and_allow_keys, locate_chat
+from ops.chat.command_helpers import (
+    WITHIN_S,
+    match_group_name,
+    parse_person_name,
+    person_argument,
+    run_chat_coroutine,
+    send_to_group_manager,
+)
+from ops.chat.sign_in_links import create_sign_in_link
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
-from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_rows, printable
+from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, print_rows, printable_text
 from projections.chat.group_membership import UNKNOWN_USER, CreateGroup, DestroyGroup, DestroyUser, Join, Leave
 
 MERGE: Final = "merge"
@@ -35,27 +42,27 @@ role_option = click.option(
 )
 
 
-def groups_of(location: ChatLocation) -> Sequence[str]:
+def fetch_group_names(location: ChatLocation) -> Sequence[str]:
     """Return the names of all chat groups."""
 
-    async def ask() -> Sequence[str]:
-        async with calling(location.config, OPERATOR) as caller:
+    async def request_group_names() -> Sequence[str]:
+        async with open_rpc_client(location.config, OPERATOR) as caller:
             return await caller.groups()
 
-    return run(ask())
+    return run_chat_coroutine(request_group_names())
 
 
-def group_named(location: ChatLocation, typed_name: str) -> str:
+def resolve_group_name(location: ChatLocation, typed_name: str) -> str:
     """Return the group that matches `typed_name`, ignoring case and accents. Exits unless exactly one group matches."""
 
-    async def find() -> str:
-        return named(typed_name, groups)
+    async def find_matching_group() -> str:
+        return match_group_name(typed_name, groups)
 
-    groups = groups_of(location)
-    return run(find())
+    groups = fetch_group_names(location)
+    return run_chat_coroutine(find_matching_group())
 
 
-def people_of(location: ChatLocation) -> Sequence[Principal]:
+def list_people_with_keys(location: ChatLocation) -> Sequence[Principal]:
     """Return everyone who has a key for the chat, sorted by role and name."""
     owners = {owner_of(name, KINDS) for name, _ in allowed_files(location.config.keys)}
     return sorted(owner for owner in owners if owner is not None and owner.kind in PERSONS)
@@ -63,8 +70,8 @@ def people_of(location: ChatLocation) -> Sequence[Principal]:
 
 def require_person(location: ChatLocation, principal: Principal) -> None:
     """Exit, suggesting similar names, unless the person has a key or is a member of a group."""
-    people = people_of(location)
-    if principal in people or (principal.kind == USER and run(_is_member(location, principal.name))):
+    people = list_people_with_keys(location)
+    if principal in people or (principal.kind == USER and run_chat_coroutine(_is_member(location, principal.name))):
         return
     normalized_name = fold_for_search(principal.name)
     names = list(dict.fromkeys(fold_for_search(other.name) for other in people))
@@ -77,12 +84,12 @@ def require_person(location: ChatLocation, principal: Principal) -> None:
     ]  # fmt: skip
     hint = f"similar names: {', '.join(similar)}" if similar else "run `aulario chat person list` to see everyone"
     raise CommandExit(
-        printable(f"{UNKNOWN_USER}: no such person: {principal.name!r} ({principal.kind}); {hint}"), REFUSED
+        printable_text(f"{UNKNOWN_USER}: no such person: {principal.name!r} ({principal.kind}); {hint}"), REFUSED
     )
 
 
 async def _is_member(location: ChatLocation, name: str) -> bool:
-    async with calling(location.config, OPERATOR) as caller:
+    async with open_rpc_client(location.config, OPERATOR) as caller:
         try:
             await caller.ask(MANAGER, ShowUser(name), WITHIN_S)
         except RequestFailed as error:
@@ -112,7 +119,7 @@ def add_group(name: str, directory: Path) -> None:
     Example:
       aulario chat group add "Club de ajedrez" --dir campus
     """
-    ask_manager(place_of(directory), CreateGroup(normalize_nfc(name)))
+    send_to_group_manager(locate_chat(directory), CreateGroup(normalize_nfc(name)))
 
 
 @group.command("remove")
@@ -125,8 +132,8 @@ def remove_group(name: str, directory: Path) -> None:
     Example:
       aulario chat group remove "Club de ajedrez" --dir campus
     """
-    location = place_of(directory)
-    ask_manager(location, DestroyGroup(group_named(location, name)))
+    location = locate_chat(directory)
+    send_to_group_manager(location, DestroyGroup(resolve_group_name(location, name)))
 
 
 @group.command("list")
@@ -139,9 +146,9 @@ def list_groups(directory: Path, output: str) -> None:
     Example:
       aulario chat group list --dir campus
     """
-    location = place_of(directory)
-    names = groups_of(location)
-    replies = zip(names, ask_manager(location, *map(ShowGroup, names)), strict=True)
+    location = locate_chat(directory)
+    names = fetch_group_names(location)
+    replies = zip(names, send_to_group_manager(location, *map(ShowGroup, names)), strict=True)
     rows = ({"group": name, "members": reply["count"], "here": len(reply["here"])} for name, reply in replies)
     print_rows(rows, ("group", "members", "here"), output, headings={"here": "online"})
 
@@ -157,7 +164,7 @@ def person() -> None:
 
 
 @person.command("add")
-@click.argument("name", type=person_name, required=False)
+@click.argument("name", type=parse_person_name, required=False)
 @click.option(
     "--list", "file", type=click.File("rb"), metavar="FILE", help="CSV file or spreadsheet of people; - reads stdin."
 )
@@ -170,7 +177,7 @@ def person() -> None:
 @role_option
 @directory_option
 @output_option(TABLE, JSON, CSV)
-def add(
+def add_people_to_chat(
     name: str | None,
     file: BinaryIO | None,
     groups: tuple[str, ...],
@@ -192,13 +199,15 @@ def add(
     """
     groups_by_person: dict[str, Sequence[str]] = {}
     if file is not None:
-        existing_names = {principal.name for principal in people_of(place_of(directory)) if principal.kind == role}
+        existing_names = {
+            principal.name for principal in list_people_with_keys(locate_chat(directory)) if principal.kind == role
+        }
         groups_by_person |= _read_people_file(file, same_name, existing_names)
     if name is not None:
         groups_by_person[name] = ()
     if not groups_by_person:
         raise click.UsageError("give a NAME or --list FILE")
-    location = place_of(directory)
+    location = locate_chat(directory)
     add_people(
         location,
         role,
@@ -206,10 +215,10 @@ def add(
     )
     if file is None:
         for principal in groups_by_person:
-            click.echo(link_of(location, Principal(role, principal)))
+            click.echo(create_sign_in_link(location, Principal(role, principal)))
     else:
         rows = (
-            {"person": principal, "link": link_of(location, Principal(role, principal))}
+            {"person": principal, "link": create_sign_in_link(location, Principal(role, principal))}
             for principal in groups_by_person
         )
         print_rows(rows, ("person", "link"), output)
@@ -228,7 +237,7 @@ def _read_people_file(
     def is_same_person(name: str, lines: Sequence[int]) -> bool:
         if same_name is not None:
             return same_name == MERGE
-        duplicate_message = f"{printable(name)} is on lines {', '.join(map(str, lines))}"
+        duplicate_message = f"{printable_text(name)} is on lines {', '.join(map(str, lines))}"
         if sys.stdin.isatty():
             question = f"{file.name}: {duplicate_message}. Is this one person? (--same-name answers for all names)"
             return click.confirm(question, default=None, err=True)
@@ -238,19 +247,19 @@ def _read_people_file(
     try:
         people = read_people(read_content(file), is_same_person, existing_names)
     except (InvalidImportFile, UnknownNameColumn) as error:
-        raise CommandExit(f"{file.name}: {printable(str(error))}", REFUSED) from None
+        raise CommandExit(f"{file.name}: {printable_text(str(error))}", REFUSED) from None
     for principal in people:
-        person_name(principal)
+        parse_person_name(principal)
     if merged_names:
-        _warn_of_merged(file.name, merged_names)
+        _warn_of_merged_names(file.name, merged_names)
     return people
 
 
-def _warn_of_merged(file_name: str, merged_names: Sequence[str]) -> None:
+def _warn_of_merged_names(file_name: str, merged_names: Sequence[str]) -> None:
     shown_names = [*merged_names[:MERGED_SHOWN_MAX], *["..."] * (len(merged_names) > MERGED_SHOWN_MAX)]
     click.echo(
         f"warning: {file_name}: rows with the same name are treated as one person "
-        f"({count(len(merged_names), 'name')}): "
+        f"({format_count(len(merged_names), 'name')}): "
         f"{'; '.join(shown_names)}. If they are different people, add a column `Email` or `ID`, or pass --same-name "
         f"{SEPARATE}; --same-name {MERGE} hides this warning",
         err=True,
@@ -259,24 +268,26 @@ def _warn_of_merged(file_name: str, merged_names: Sequence[str]) -> None:
 
 def add_people(location: ChatLocation, role: str, people: Mapping[str, Sequence[str]]) -> None:
     """Create keys for people, and add users to their groups. Exits if a group does not exist."""
-    all_groups = groups_of(location)
+    all_groups = fetch_group_names(location)
 
-    async def make() -> None:
-        memberships = {name: [named(group, all_groups) for group in groups] for name, groups in people.items()}
-        async with calling(location.config, OPERATOR) as caller:
-            let_in(location.config.keys, [Principal(role, name) for name in people])
+    async def create_keys_and_users() -> None:
+        memberships = {
+            name: [match_group_name(group, all_groups) for group in groups] for name, groups in people.items()
+        }
+        async with open_rpc_client(location.config, OPERATOR) as caller:
+            create_and_allow_keys(location.config.keys, [Principal(role, name) for name in people])
             for name, groups in memberships.items():
                 if role == USER:
                     await add_user(caller, name, groups)
 
-    run(make())
+    run_chat_coroutine(create_keys_and_users())
 
 
 @person.command("remove")
 @person_argument
 @role_option
 @directory_option
-def remove(name: str, role: str, directory: Path) -> None:
+def remove_person(name: str, role: str, directory: Path) -> None:
     """Revoke a person's access. Their stored messages are kept.
 
     Exit status 1 if nobody has exactly this name; similar names are listed.
@@ -285,10 +296,10 @@ def remove(name: str, role: str, directory: Path) -> None:
     Example:
       aulario chat person remove maria --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     require_person(location, Principal(role, name))
     if role == USER:
-        ask_manager(location, DestroyUser(name))
+        send_to_group_manager(location, DestroyUser(name))
     revoke_keys(location.config.keys, Principal(role, name))
 
 
@@ -296,50 +307,50 @@ def remove(name: str, role: str, directory: Path) -> None:
 @person_argument
 @click.argument("group")
 @directory_option
-def join(name: str, group: str, directory: Path) -> None:
+def join_group(name: str, group: str, directory: Path) -> None:
     """Add a user to a group.
 
     \b
     Example:
       aulario chat person join maria "Ingeniería Civil" --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     require_person(location, Principal(USER, name))
-    ask_manager(location, Join(name, group_named(location, group)))
+    send_to_group_manager(location, Join(name, resolve_group_name(location, group)))
 
 
 @person.command("leave")
 @person_argument
 @click.argument("group")
 @directory_option
-def leave(name: str, group: str, directory: Path) -> None:
+def leave_group(name: str, group: str, directory: Path) -> None:
     """Remove a user from a group. A user cannot leave their only group.
 
     \b
     Example:
       aulario chat person leave maria Biología --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     require_person(location, Principal(USER, name))
-    group = group_named(location, group)
-    user, _ = ask_manager(location, ShowUser(name), Leave(name, group))
+    group = resolve_group_name(location, group)
+    user, _ = send_to_group_manager(location, ShowUser(name), Leave(name, group))
     if group not in user["groups"]:
-        click.echo(printable(f"note: {name} was not a member of {group}"), err=True)
+        click.echo(printable_text(f"note: {name} was not a member of {group}"), err=True)
 
 
 @person.command("show")
 @person_argument
 @directory_option
-def show(name: str, directory: Path) -> None:
+def show_person_groups(name: str, directory: Path) -> None:
     """Print a user's groups, one per line.
 
     \b
     Example:
       aulario chat person show maria --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     require_person(location, Principal(USER, name))
-    [answer] = ask_manager(location, ShowUser(name))
+    [answer] = send_to_group_manager(location, ShowUser(name))
     click.echo("\n".join(answer["groups"]))
 
 
@@ -353,7 +364,7 @@ def list_people(directory: Path, output: str) -> None:
     Example:
       aulario chat person list --dir campus
     """
-    people = people_of(place_of(directory))
+    people = list_people_with_keys(locate_chat(directory))
     print_rows(({"person": principal.name, "role": principal.kind} for principal in people), ("person", "role"), output)
 
 
@@ -361,11 +372,11 @@ def list_people(directory: Path, output: str) -> None:
 @person_argument
 @role_option
 @directory_option
-def link(name: str, role: str, directory: Path) -> None:
+def print_sign_in_link(name: str, role: str, directory: Path) -> None:
     """Print a single-use sign-in link for a person's chat page.
 
     \b
     Example:
       aulario chat person link maria --dir campus
     """
-    click.echo(link_of(place_of(directory), Principal(role, name)))
+    click.echo(create_sign_in_link(locate_chat(directory), Principal(role, name)))

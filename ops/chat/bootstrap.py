@@ -10,14 +10,23 @@ from typing import Final, NamedTuple
 
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCK, MANAGER, STORE, USER
 from nodes.chat.quorum_client import COPIES
-from nodes.chat.rpc_client import RequestFailed, RpcClient, calling
-from nodes.config.cluster import BASE_PORTS, CHAT, HOST, PROFILES, ClusterConfig, ConfigError, ServiceConfig, one_host
-from nodes.config.file import render
-from nodes.keys.key_management import make_keys, make_missing, not_let_in, rotate_keys
+from nodes.chat.rpc_client import RequestFailed, RpcClient, open_rpc_client
+from nodes.config.cluster import (
+    BASE_PORTS,
+    CHAT,
+    HOST,
+    PROFILES,
+    ClusterConfig,
+    ConfigError,
+    ServiceConfig,
+    single_host_config,
+)
+from nodes.config.file import render_toml
+from nodes.keys.key_management import create_missing_keys, make_keys, rotate_keys, without_allowed_key
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
-from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
-from ops.terminal.time_zone import show_times_in
+from ops.config.directory import config_in_force, config_path, is_cluster_directory, write_file_atomically
+from ops.terminal.time_zone import set_display_zone
 from projections.chat.group_membership import EXISTS, CreateGroup, CreateUser, Join
 
 BASE_PORT: Final = 5_700
@@ -43,22 +52,22 @@ class ChatLocation(NamedTuple):
     campus: Path
 
 
-def place_of(directory: Path) -> ChatLocation:
+def locate_chat(directory: Path) -> ChatLocation:
     """Locate the chat, given its own directory or that of the rooms cluster.
 
     Also sets the display time zone to that of the rooms cluster. Raises ConfigError.
     """
-    location = _place_of(directory.absolute())
-    if is_cluster(location.campus):
-        show_times_in(config_in_force(location.campus).time_zone)
+    location = _find_chat_location(directory.absolute())
+    if is_cluster_directory(location.campus):
+        set_display_zone(config_in_force(location.campus).time_zone)
     return location
 
 
-def _place_of(directory: Path) -> ChatLocation:
+def _find_chat_location(directory: Path) -> ChatLocation:
     chat_directory = directory / CHAT
-    if is_cluster(chat_directory):
+    if is_cluster_directory(chat_directory):
         return ChatLocation(config_in_force(chat_directory), chat_directory, directory)
-    if is_cluster(directory) and (config := config_in_force(directory)).application == CHAT:
+    if is_cluster_directory(directory) and (config := config_in_force(directory)).application == CHAT:
         return ChatLocation(config, directory, directory.parent)
     create = f"aulario up --dir {quote(str(directory))} --chat"
     raise ConfigError("", f"there is no chat in {directory}; run `{create}` to create one")
@@ -74,13 +83,15 @@ def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
         base_port = BASE_PORT if rooms.base_port is None else rooms.base_port + BASE_PORTS
         directory.mkdir(parents=True, exist_ok=True)
         config = new_config(directory, f"{rooms.cluster_id[:59]}-chat", base_port)
-        write_whole(config_path(directory), render(config, directory, for_editing=True))
+        write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
     return directory
 
 
 def new_config(directory: Path, cluster_id: str, base_port: int) -> ClusterConfig:
     """Return the configuration of a single-host chat with ports starting at `base_port`. Raises ConfigError."""
-    basis = one_host(directory, cluster_id=cluster_id, faculties=0, base_port=base_port, timing=PROFILES["slow"])
+    basis = single_host_config(
+        directory, cluster_id=cluster_id, faculties=0, base_port=base_port, timing=PROFILES["slow"]
+    )
     stores = [f"{STORE}-{number}" for number in range(1, COPIES + 1)]
     names = ["binder", *stores, f"{LOCK}-a", f"{LOCK}-b"]
     parts = tuple(
@@ -99,7 +110,7 @@ def new_config(directory: Path, cluster_id: str, base_port: int) -> ClusterConfi
 # --- groups and guests
 
 
-def groups_of(rooms: ClusterConfig) -> Sequence[str]:
+def initial_group_names(rooms: ClusterConfig) -> Sequence[str]:
     """Return the initial group names: one per program, one per faculty and one for notices."""
     names = [faculty.name for faculty in rooms.faculties]
     faculties = [name if "Facultad" in name else f"Facultad de {name}" for name in names]
@@ -107,13 +118,15 @@ def groups_of(rooms: ClusterConfig) -> Sequence[str]:
     return [*dict.fromkeys([*programs, *faculties, NOTICES])]
 
 
-async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> Sequence[Principal]:
+async def create_initial_groups_and_users(
+    chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool
+) -> Sequence[Principal]:
     """Create the chat's missing initial groups, its room announcement bot and, if `guests` is set, the demo users.
 
     Return the demo users. Raises RequestFailed, KeysError or OSError.
     """
-    groups = groups_of(rooms)
-    async with calling(chat, OPERATOR) as caller:
+    groups = initial_group_names(rooms)
+    async with open_rpc_client(chat, OPERATOR) as caller:
         for group in groups:
             await caller.ask(MANAGER, CreateGroup(group), FOUNDED_WITHIN_S)
         await add_person(chat, caller, Principal(USER, ANNOUNCER), [NOTICES])
@@ -126,13 +139,13 @@ async def found(chat: ClusterConfig, rooms: ClusterConfig, *, guests: bool) -> S
         return GUESTS
 
 
-def let_in(directory: Path, people: Collection[Principal]) -> None:
+def create_and_allow_keys(directory: Path, people: Collection[Principal]) -> None:
     """Create keys for each person who has no allowed key, and add them to the allow-list.
 
     A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
     """
-    make_missing(directory, people)
-    for person in not_let_in(directory, people):
+    create_missing_keys(directory, people)
+    for person in without_allowed_key(directory, people):
         if has_secret(directory, person):
             rotate_keys(directory, person, keep_old=False)
         else:
@@ -155,7 +168,7 @@ async def add_person(chat: ClusterConfig, caller: RpcClient, person: Principal, 
 
     Raises RequestFailed, KeysError or OSError.
     """
-    make_missing(chat.keys, [person])
+    create_missing_keys(chat.keys, [person])
     if person.kind == USER:
         try:
             await caller.ask(MANAGER, CreateUser(person.name, tuple(groups)), FOUNDED_WITHIN_S)

@@ -12,12 +12,12 @@ from typing import Any, Final
 SHOWN_MAX: Final = 100
 
 
-def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: str) -> Path:
+def save_censor_note(directory: Path, censor: str, message: Mapping[str, Any], note: str) -> Path:
     """Append a censor's note about a message to the censor's notes file, and return its path.
 
     Only the file's owner can read it. Raises OSError.
     """
-    path = _path(directory, censor)
+    path = _notes_file_path(directory, censor)
     path.parent.mkdir(mode=0o700, exist_ok=True)
     message_fields = {name: message[name] for name in ("group", "number", "author", "text")}
     time = datetime.now(UTC).isoformat(timespec="seconds")
@@ -30,17 +30,17 @@ def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: st
     return path
 
 
-def notes_of(directory: Path, censor: str, group: str) -> Sequence[Mapping[str, Any]]:
-    """Return a censor's most recent notes (at most SHOWN_MAX) about a group, in the format of `take_note`.
+def read_censor_notes(directory: Path, censor: str, group: str) -> Sequence[Mapping[str, Any]]:
+    """Return a censor's most recent notes (at most SHOWN_MAX) about a group, in the format of `save_censor_note`.
 
     Raises OSError.
     """
-    path = _path(directory, censor)
+    path = _notes_file_path(directory, censor)
     if not path.exists():
         return []
     with path.open(encoding="utf-8") as lines:
         return [note for note in map(json.loads, lines) if note["group"] == group][-SHOWN_MAX:]
 
 
-def _path(directory: Path, censor: str) -> Path:
+def _notes_file_path(directory: Path, censor: str) -> Path:
     return directory / "notes" / f"{censor}.jsonl"

@@ -11,7 +11,7 @@ from ops.chat.administration import group, person
 from ops.chat.lock_standby import LOOK_S, LockServiceMonitor
 from ops.chat.stored_messages import trace
 from ops.chat.terminal_clients import advertise, censor, user
-from ops.cluster.process_commands import begin
+from ops.cluster.process_commands import initialize_process
 from ops.terminal.options import process_options
 
 
@@ -42,9 +42,9 @@ def part(name: str, **options: Any) -> None:
     Example:
       aulario chat part store-1 --dir campus/chat
     """
-    from nodes.chat.process import run_part
+    from nodes.chat.process import run_service
 
-    run_part(begin("part", name, options), name)
+    run_service(initialize_process("part", name, options), name)
 
 
 @chat.command()
@@ -59,14 +59,14 @@ def standby(name: str, **options: Any) -> None:
     Example:
       aulario chat standby lock-b --dir campus/chat
     """
-    from nodes.chat.process import run_part
+    from nodes.chat.process import run_service
 
-    config = begin("part", name, options)
-    config.part(name)
+    config = initialize_process("part", name, options)
+    config.service_config(name)
     watch = LockServiceMonitor(config)
-    while not watch.is_missed():
+    while not watch.is_registration_overdue():
         time.sleep(LOOK_S)
-    run_part(config, name)
+    run_service(config, name)
 
 
 for verb in (user, censor, advertise, group, person, trace):

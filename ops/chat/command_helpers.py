@@ -11,7 +11,7 @@ import click
 from es.limits import NAME_CHARS_MAX
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import MANAGER
-from nodes.chat.rpc_client import RequestFailed, Said, calling
+from nodes.chat.rpc_client import RequestFailed, Said, open_rpc_client
 from nodes.keys.principals import is_person_name
 from ops.chat.bootstrap import OPERATOR, ChatLocation
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
@@ -21,7 +21,7 @@ WITHIN_S: Final = 10.0
 Found = TypeVar("Found")
 
 
-def person_name(text: str) -> str:
+def parse_person_name(text: str) -> str:
     """Validate and normalize a person's name. Raises click.BadParameter."""
     name = normalize_nfc(text)
     if is_person_name(name):
@@ -32,30 +32,30 @@ def person_name(text: str) -> str:
     )
 
 
-person_argument = click.argument("name", type=person_name)
+person_argument = click.argument("name", type=parse_person_name)
 
 
-def run(coroutine: Coroutine[Any, Any, Found]) -> Found:
+def run_chat_coroutine(coroutine: Coroutine[Any, Any, Found]) -> Found:
     """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
         return asyncio.run(coroutine)
     except RequestFailed as error:
-        reason = error.reason or ("the chat cannot serve this request right now" if error.may_pass else "")
+        reason = error.reason or ("the chat cannot serve this request right now" if error.is_transient else "")
         message = f"{error.code}: {reason}" if reason else error.code
-        raise CommandExit(message, UNREACHABLE if error.may_pass else REFUSED) from None
+        raise CommandExit(message, UNREACHABLE if error.is_transient else REFUSED) from None
 
 
-def ask_manager(location: ChatLocation, *requests: Any) -> Sequence[Said]:
+def send_to_group_manager(location: ChatLocation, *requests: Any) -> Sequence[Said]:
     """Send requests to the chat's group manager as the operator and return the replies. Exits at the first failure."""
 
-    async def ask() -> Sequence[Said]:
-        async with calling(location.config, OPERATOR) as caller:
+    async def send_requests() -> Sequence[Said]:
+        async with open_rpc_client(location.config, OPERATOR) as caller:
             return [await caller.ask(MANAGER, request, WITHIN_S) for request in requests]
 
-    return run(ask())
+    return run_chat_coroutine(send_requests())
 
 
-def named(typed_name: str, names: Sequence[str]) -> str:
+def match_group_name(typed_name: str, names: Sequence[str]) -> str:
     """Return the group in `names` that matches `typed_name`, ignoring case and accents.
 
     A unique prefix or substring is enough. Raises RequestFailed if no group or several groups match.

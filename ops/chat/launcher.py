@@ -11,12 +11,12 @@ from es.errors import EsError
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
-from nodes.keys.key_management import make_missing, not_let_in
-from ops.chat.bootstrap import GUESTS, ChatLocation, ensure_config, found, groups_of
-from ops.chat.sign_in_links import link_of
+from nodes.keys.key_management import create_missing_keys, without_allowed_key
+from ops.chat.bootstrap import GUESTS, ChatLocation, create_initial_groups_and_users, ensure_config, initial_group_names
+from ops.chat.sign_in_links import create_sign_in_link
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.supervisor import READY_POLL_S, Supervisor
-from ops.config.application_lookup import principals_of
+from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_path
 from ops.terminal.exit_codes import CommandExit
 
@@ -30,10 +30,10 @@ def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:
     """
     directory = ensure_config(cluster.config, campus)
     options = ["--restart"] if restart else []
-    cluster.supervisor.start_beside(CHAT, ["up", "--dir", str(directory), *options])
+    cluster.supervisor.start_auxiliary(CHAT, ["up", "--dir", str(directory), *options])
 
 
-def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mapping[str, Any]:
+def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mapping[str, Any]:
     """Create the chat's initial groups, and return the details that `aulario up` prints once the cluster is ready.
 
     These are the number of groups and the guests' sign-in links, or `trouble` with an error message.
@@ -41,24 +41,28 @@ def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mappin
     directory = campus.absolute() / CHAT
     config = load(config_path(directory), {}, {})
     try:
-        make_missing(config.keys, principals_of(config))  # the chat's `up` may not have created them yet
-        guests = guests or not not_let_in(config.keys, GUESTS)
-        people = asyncio.run(_while_chat_runs(cluster.supervisor, found(config, cluster.config, guests=guests)))
+        create_missing_keys(config.keys, initial_principals(config))  # the chat's `up` may not have created them yet
+        guests = guests or not without_allowed_key(config.keys, GUESTS)
+        people = asyncio.run(
+            _await_unless_chat_exits(
+                cluster.supervisor, create_initial_groups_and_users(config, cluster.config, guests=guests)
+            )
+        )
         location = ChatLocation(config, directory, campus.absolute())
-        links = {f"{person.kind} {person.name}": link_of(location, person) for person in people}
+        links = {f"{person.kind} {person.name}": create_sign_in_link(location, person) for person in people}
     except CommandExit as error:
         cause = str(error).removeprefix(f"{CHAT}: ")
         return {"trouble": f"{cause}; fix this and restart `aulario up`, which then creates any missing groups"}
     except (RequestFailed, EsError, OSError) as error:
         return {"trouble": f"{error}; see {directory / 'logs'}"}
-    return {"groups": len(groups_of(cluster.config)), "links": links}
+    return {"groups": len(initial_group_names(cluster.config)), "links": links}
 
 
-async def _while_chat_runs(supervisor: Supervisor, work: Coroutine[Any, Any, T]) -> T:
+async def _await_unless_chat_exits(supervisor: Supervisor, work: Coroutine[Any, Any, T]) -> T:
     """Return the result of `work`, or raise CommandExit with the chat's error as soon as the chat exits."""
     task = asyncio.create_task(work)
     while not task.done():
-        if not supervisor.runs(CHAT):
-            raise supervisor.failure(CHAT)  # asyncio.run cancels the task
+        if not supervisor.is_process_running(CHAT):
+            raise supervisor.exit_error(CHAT)  # asyncio.run cancels the task
         await asyncio.wait([task], timeout=READY_POLL_S)
     return task.result()

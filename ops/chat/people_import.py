@@ -12,10 +12,10 @@ from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
 from es.name_validation import fold_for_search, normalize_nfc
-from nodes.config.text_encoding import decoded
+from nodes.config.text_encoding import decode_text
 from nodes.imports.cells import is_placeholder, labels_in
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import Row, Table, decoded_as_western, iter_lines, read_source
+from nodes.imports.files.tables import Row, Table, decode_windows_1252, iter_lines, read_source
 from nodes.imports.files.workbook import ROWS_MAX
 from nodes.keys.principals import is_person_name
 
@@ -69,47 +69,50 @@ def read_people(
     People with the same name get their e-mail address or number appended: `Anna Smith (anna@example.org)`. So does a
     person who already has such a name (`existing_names`), even if the namesake is not in this list.
     """
-    rows = list(_person_rows(_rows(data)))
-    columns = _identifying_columns(rows)
+    rows = list(_parse_person_rows(_read_table_rows(data)))
+    columns = _find_identifier_columns(rows)
     by_name = defaultdict[str, list[_PersonRow]](list)
     for row in rows:
         by_name[row.name].append(row)
     people: dict[str, dict[str, None]] = {}
     for namesakes in by_name.values():
         for name, row in zip(
-            _distinct_names(namesakes, columns, is_same_person, existing_names), namesakes, strict=True
+            _disambiguate_names(namesakes, columns, is_same_person, existing_names), namesakes, strict=True
         ):
             people.setdefault(name, {}).update(dict.fromkeys(row.groups))
     return {name: list(groups) for name, groups in people.items()}
 
 
-def _distinct_names(
+def _disambiguate_names(
     rows: Sequence[_PersonRow], columns: Sequence[int], is_same_person: IsSamePerson, existing_names: Container[str]
 ) -> Sequence[str]:
     """Return the person's name for each of several rows that have the same name."""
     name = rows[0].name
     identifiers_by_column = [[row.identifiers[column] for row in rows] for column in columns]
     for identifiers in filter(all, identifiers_by_column):
-        names = [_qualified(name, identifier) for identifier in identifiers]
+        names = [_name_with_identifier(name, identifier) for identifier in identifiers]
         return names if len(set(identifiers)) > 1 or names[0] in existing_names else [name] * len(rows)
     for identifiers in identifiers_by_column:
         if len(set(identifiers) - {""}) > 1:  # certainly several people, although some rows have no identifier
             unidentified_rows = [row for row, identifier in zip(rows, identifiers, strict=True) if not identifier]
-            other_names = iter(_distinct_names(unidentified_rows, columns, is_same_person, existing_names))
-            return [_qualified(name, identifier) if identifier else next(other_names) for identifier in identifiers]
+            other_names = iter(_disambiguate_names(unidentified_rows, columns, is_same_person, existing_names))
+            return [
+                _name_with_identifier(name, identifier) if identifier else next(other_names)
+                for identifier in identifiers
+            ]
     if len(rows) == 1 or is_same_person(name, [row.line for row in rows]):
         return [name] * len(rows)
     return [name, *(f"{name} ({number})" for number in range(2, len(rows) + 1))]
 
 
-def _qualified(name: str, identifier: str) -> str:
+def _name_with_identifier(name: str, identifier: str) -> str:
     """Append an identifier to a name, shortening the name if the result would be too long."""
     suffix = f" ({identifier.replace('/', '-')})"
     shortened = (name[:length].rstrip() + suffix for length in range(len(name), 0, -1))
     return next(filter(is_person_name, shortened), name + suffix) if is_person_name(name) else name
 
 
-def _identifying_columns(rows: Sequence[_PersonRow]) -> Sequence[int]:
+def _find_identifier_columns(rows: Sequence[_PersonRow]) -> Sequence[int]:
     """Return the indexes of the identifiers that belong to people.
 
     A column in which different people usually share a value holds something else, such as the code of a course.
@@ -122,15 +125,15 @@ def _identifying_columns(rows: Sequence[_PersonRow]) -> Sequence[int]:
     return columns
 
 
-def _person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
-    header = _header_index(rows)
+def _parse_person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
+    header = _find_header_index(rows)
     columns = defaultdict[int | None, list[int]](list)
     if header is None:
         columns[_NAME], columns[_GROUP] = [0], list(range(1, max(len(row.cells) for row in rows)))
     else:
         for column, title in enumerate(rows[header].cells):
             if title.strip():
-                columns[_field_of(title)].append(column)
+                columns[_field_for_column_title(title)].append(column)
         _check_name_columns(rows[header].cells, columns)
     for row in rows if header is None else rows[header + 1 :]:
         cells = defaultdict(str, enumerate(normalize_nfc(" ".join(cell.split())) for cell in row.cells))
@@ -141,15 +144,15 @@ def _person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
             yield _PersonRow(row.line, name, groups, identifiers)
 
 
-def _field_of(title: str) -> int | None:
+def _field_for_column_title(title: str) -> int | None:
     return _FIELD_OF.get(_NOT_IN_TITLES.sub("", fold_for_search(title)))
 
 
-def _header_index(rows: Sequence[Row]) -> int | None:
+def _find_header_index(rows: Sequence[Row]) -> int | None:
     """Return the index of the header row, which may follow one-cell title rows, or None if there is none."""
     widths = [sum(bool(cell.strip()) for cell in row.cells) for row in rows[:TITLE_ROWS_MAX]]
     for index in (next((index for index, width in enumerate(widths) if width > 1), 0), 0):
-        if any(_field_of(title) in (_NAME, _GIVEN, _SURNAME) for title in rows[index].cells):
+        if any(_field_for_column_title(title) in (_NAME, _GIVEN, _SURNAME) for title in rows[index].cells):
             return index
     return None
 
@@ -177,17 +180,17 @@ def _full_name(values: Mapping[int, Sequence[str]]) -> str:
     return " ".join(filter(None, (given_name or name, middle, surname)))
 
 
-def _rows(data: bytes) -> Sequence[Row]:
+def _read_table_rows(data: bytes) -> Sequence[Row]:
     try:
         tables = read_source(data, text_rows_max=TEXT_ROWS_MAX).tables
     except InvalidImportFile as error:
         if error.diagnostic.code != "no_table":
             raise
         try:
-            text = decoded(data)
+            text = decode_text(data)
         except UnicodeDecodeError:
-            text = decoded_as_western(data) or ""  # read_source has refused other code pages
-        tables = [_single_column(text)]
+            text = decode_windows_1252(data) or ""  # read_source has refused other code pages
+        tables = [_parse_single_column(text)]
     table = max(tables, key=lambda table: table.evenness)
     if table.is_truncated:
         rows_max = TEXT_ROWS_MAX if table.sheet is None else ROWS_MAX
@@ -195,7 +198,7 @@ def _rows(data: bytes) -> Sequence[Row]:
     return table.rows
 
 
-def _single_column(text: str) -> Table:
+def _parse_single_column(text: str) -> Table:
     rows = []
     for number, line in enumerate(iter_lines(text), 1):
         if line.strip():

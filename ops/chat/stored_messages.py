@@ -10,13 +10,13 @@ import click
 
 from nodes.chat.message_database import MessageRecord
 from nodes.chat.quorum_client import QuorumClient
-from nodes.chat.rpc_client import calling
-from ops.chat.administration import group_named, groups_of
-from ops.chat.bootstrap import OPERATOR, place_of
-from ops.chat.command_helpers import run
-from ops.chat.terminal_clients import short_number
+from nodes.chat.rpc_client import open_rpc_client
+from ops.chat.administration import fetch_group_names, resolve_group_name
+from ops.chat.bootstrap import OPERATOR, locate_chat
+from ops.chat.command_helpers import run_chat_coroutine
+from ops.chat.terminal_clients import format_message_number
 from ops.terminal.options import directory_option
-from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, printable, time_text
+from ops.terminal.output import CSV, JSON, TABLE, format_timestamp, output_option, print_rows, printable_text
 from ops.terminal.time_zone import zone_name
 
 COLUMNS = ("number", "time", "author", "kind", "text")
@@ -37,12 +37,12 @@ def trace(group: str | None, author: str | None, directory: Path, output: str) -
       aulario chat trace Biología --dir campus
       aulario chat trace --author libreria -o csv --dir campus
     """
-    location = place_of(directory)
-    names = groups_of(location) if group is None else [group_named(location, group)]
+    location = locate_chat(directory)
+    names = fetch_group_names(location) if group is None else [resolve_group_name(location, group)]
 
-    async def read() -> Sequence[tuple[str, MessageRecord]]:
+    async def read_stored_messages() -> Sequence[tuple[str, MessageRecord]]:
         messages: list[tuple[str, MessageRecord]] = []
-        async with calling(location.config, OPERATOR) as caller:
+        async with open_rpc_client(location.config, OPERATOR) as caller:
             storage = QuorumClient(caller)
             for name in names:
                 after_number: int | None = 0
@@ -55,23 +55,23 @@ def trace(group: str | None, author: str | None, directory: Path, output: str) -
     rows = [
         {
             **({"group": name} if group is None else {}),
-            "number": short_number(record.number) if output == TABLE else record.number,
-            "time": time_text(record.sent_us) if output == TABLE else _utc(record.sent_us),
+            "number": format_message_number(record.number) if output == TABLE else record.number,
+            "time": format_timestamp(record.sent_us) if output == TABLE else _format_utc(record.sent_us),
             "author": record.author.partition(":")[2],
             "kind": "advert" if record.author.startswith("advertiser:") else "message",
             "text": record.text if output == JSON else " ".join(record.text.split()),
         }
-        for name, record in run(read())
+        for name, record in run_chat_coroutine(read_stored_messages())
         if author in (None, record.author.partition(":")[2])
     ]
     if not rows and output == TABLE:
         sender = "nobody has" if author is None else f"{author} has not"
-        click.echo(printable(f"{sender} written to {'any group' if group is None else names[0]}"), err=True)
+        click.echo(printable_text(f"{sender} written to {'any group' if group is None else names[0]}"), err=True)
         return
     columns = ("group", *COLUMNS) if group is None else COLUMNS
     print_rows(rows, columns, output, headings={"time": f"time ({zone_name()})"})
 
 
-def _utc(ts_us: int) -> str:
+def _format_utc(ts_us: int) -> str:
     """Format a timestamp in UTC, for machine-readable output."""
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC).strftime("%Y-%m-%d %H:%M:%S")

@@ -14,12 +14,12 @@ import click
 from nodes.chat.clients import Advertiser, Censor, ChatEvent, DeliveryUnknown, NumberedMessage, User
 from nodes.chat.rpc_client import RequestFailed, open_sockets
 from nodes.chat.wire import EPOCH_NUMBERS
-from ops.chat.bootstrap import place_of
-from ops.chat.censor_notes import take_note
-from ops.chat.command_helpers import named, person_argument, run
+from ops.chat.bootstrap import locate_chat
+from ops.chat.censor_notes import save_censor_note
+from ops.chat.command_helpers import match_group_name, person_argument, run_chat_coroutine
 from ops.terminal.options import directory_option
-from ops.terminal.output import count, printable
-from ops.terminal.time_zone import local
+from ops.terminal.output import format_count, printable_text
+from ops.terminal.time_zone import local_datetime
 
 USAGE: Final = "USAGE"
 AGAIN: Final = "again"
@@ -45,7 +45,7 @@ def user(name: str, directory: Path) -> None:
       aulario chat user ana --dir campus
       echo "Biología: the lab is open" | aulario chat user ana --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     my_groups: list[str] = []
     unconfirmed: list[NumberedMessage] = []
 
@@ -56,16 +56,16 @@ def user(name: str, directory: Path) -> None:
                 click.echo(f"* {name} is in {', '.join(groups)} now")
             my_groups[:] = groups
         elif event.kind != "PRESENT":
-            show(event)
+            print_chat_event(event)
 
     async def run_session() -> None:
-        async def send(line: str) -> None:
+        async def send_typed_line(line: str) -> None:
             group, colon, text = line.partition(":")
             try:
                 if line == AGAIN and unconfirmed:
                     await person.send_again(unconfirmed.pop())
                 elif colon:
-                    await person.send(named(group, await person.groups()), text)
+                    await person.send(match_group_name(group, await person.groups()), text)
                 else:
                     raise RequestFailed(USAGE, HOW_TO_SEND)
             except DeliveryUnknown as error:
@@ -78,12 +78,12 @@ def user(name: str, directory: Path) -> None:
             try:
                 my_groups[:] = await person.login(shown={})
                 click.echo(f"{name} is in {', '.join(my_groups)}; {HOW_TO_SEND}")
-                await _run_prompt(send)
+                await _run_input_loop(send_typed_line)
                 await person.logout()
             finally:
                 await person.close()
 
-    run(run_session())
+    run_chat_coroutine(run_session())
 
 
 @click.command()
@@ -99,15 +99,15 @@ def censor(name: str, directory: Path) -> None:
     Example:
       aulario chat censor eva --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
     last_event: dict[str, Any] = {}
 
     def on_event(event: ChatEvent) -> None:
-        show(event)
+        print_chat_event(event)
         if "number" in event.said:
-            last_event[short_number(event.said["number"])] = event.said
+            last_event[format_message_number(event.said["number"])] = event.said
 
-    def note(text: str) -> None:
+    def save_note(text: str) -> None:
         number = next(reversed(last_event), "")
         if text.startswith("#"):
             typed_group, _, text = text[1:].partition(" ")
@@ -116,20 +116,20 @@ def censor(name: str, directory: Path) -> None:
             raise RequestFailed(
                 USAGE, "type `note TEXT` for the last message, or `note #NUMBER TEXT` for an earlier one"
             )
-        click.echo(f"noted in {take_note(location.directory, name, last_event[number], text)}")
+        click.echo(f"noted in {save_censor_note(location.directory, name, last_event[number], text)}")
 
-    async def watch() -> None:
-        async def handle(line: str) -> None:
+    async def run_censor_session() -> None:
+        async def handle_typed_command(line: str) -> None:
             verb, _, remainder = line.partition(" ")
             if verb == "follow":
-                group = named(remainder, await person.groups())
+                group = match_group_name(remainder, await person.groups())
                 await person.follow(group)
                 click.echo(f"following {group}")
             elif verb == "stop":
                 await person.stop()
                 click.echo("following no group")
             elif verb == "note":
-                note(remainder)
+                save_note(remainder)
             else:
                 raise RequestFailed(USAGE, HOW_TO_WATCH)
 
@@ -137,12 +137,12 @@ def censor(name: str, directory: Path) -> None:
             person = Censor(location.config, name, sockets, on_event)
             try:
                 click.echo("\n".join([*await person.groups(), HOW_TO_WATCH]))
-                await _run_prompt(handle)
+                await _run_input_loop(handle_typed_command)
                 await person.stop()
             finally:
                 await person.close()
 
-    run(watch())
+    run_chat_coroutine(run_censor_session())
 
 
 @click.command()
@@ -157,13 +157,13 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
     Example:
       aulario chat advertise libreria "Biología" "Books: 20 % off" --dir campus
     """
-    location = place_of(directory)
+    location = locate_chat(directory)
 
-    async def send() -> tuple[str, int]:
+    async def send_advert() -> tuple[str, int]:
         with open_sockets() as sockets:
             person = Advertiser(location.config, name, sockets)
             try:
-                group_name = named(group, await person.groups())
+                group_name = match_group_name(group, await person.groups())
                 try:
                     return group_name, await person.send(group_name, text)
                 except DeliveryUnknown as error:
@@ -171,35 +171,37 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
             finally:
                 await person.close()
 
-    group_name, screens = run(send())
-    click.echo(f"sent to {group_name}: {count(screens, 'screen')}")
+    group_name, screens = run_chat_coroutine(send_advert())
+    click.echo(f"sent to {group_name}: {format_count(screens, 'screen')}")
 
 
-def show(event: ChatEvent) -> None:
+def print_chat_event(event: ChatEvent) -> None:
     """Print a chat event, such as a new message.
 
     Control characters in messages are neutralized so that they cannot affect the terminal.
     """
     kind, fields = event
     if kind == "MISSED":
-        click.echo(f"* {count(fields['count'], 'message')} missed")
+        click.echo(f"* {format_count(fields['count'], 'message')} missed")
     elif kind in _NOTICES:
         click.echo(f"* {_NOTICES[kind].format(**fields)}")
     else:
-        time_text = local(fields["at_us"]).strftime("%H:%M")
+        time_text = local_datetime(fields["at_us"]).strftime("%H:%M")
         author = f"{fields['author']} (advert)" if kind == "ADVERT" else fields["author"]
-        first, *other_lines = map(printable, fields["text"].split("\n"))
-        click.echo(f"{time_text} #{short_number(fields['number'])} {printable(fields['group'])} · {author}: {first}")
+        first, *other_lines = map(printable_text, fields["text"].split("\n"))
+        click.echo(
+            f"{time_text} #{format_message_number(fields['number'])} {printable_text(fields['group'])} · {author}: {first}"
+        )
         for line in other_lines:
             click.echo(f"      {line}")
 
 
-def short_number(number: int) -> str:
+def format_message_number(number: int) -> str:
     """Format a message number as EPOCH.COUNTER: 2.17 is the 17th number that the lock service issued in its epoch 2."""
     return f"{number // EPOCH_NUMBERS}.{number % EPOCH_NUMBERS}"
 
 
-async def _run_prompt(handle: Callable[[str], Awaitable[None]]) -> None:
+async def _run_input_loop(handle: Callable[[str], Awaitable[None]]) -> None:
     """Call `handle` for each input line. Print failures and continue with the next line."""
     async for line in _stdin_lines():
         try:
@@ -213,12 +215,12 @@ async def _stdin_lines() -> AsyncIterator[str]:
     loop = asyncio.get_running_loop()
     lines: asyncio.Queue[str] = asyncio.Queue()
 
-    def read() -> None:
+    def read_stdin() -> None:
         for line in iter(sys.stdin.readline, ""):
             loop.call_soon_threadsafe(lines.put_nowait, line)
         loop.call_soon_threadsafe(lines.put_nowait, "")
 
-    Thread(target=read, daemon=True).start()
+    Thread(target=read_stdin, daemon=True).start()
     while line := await lines.get():
         if line.strip():
             yield line.strip()

@@ -15,23 +15,23 @@ from click.core import ParameterSource
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
-from nodes.config.file import profile_note, render, sets_nothing
+from nodes.config.file import has_no_settings, render_toml, unused_profile_warning
 from nodes.config.web_interfaces import web_interfaces
 from ops.cluster.machines.options import machine_option
-from ops.cluster.status_polling import process_names
-from ops.config.application_lookup import principals_of, roles_of
+from ops.cluster.status_polling import urls_by_process_name
+from ops.config.application_lookup import initial_principals, listener_access_rules
 from ops.config.directory import (
-    alone_in,
     config_in_force,
     config_path,
-    next_config,
-    prepare,
-    running_config,
+    load_next_start_config,
+    load_running_config,
+    lock_cluster_directory,
+    prepare_cluster,
 )
-from ops.config.machines import joined_machine
+from ops.config.machines import machine_of_directory
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option
-from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_json, print_rows
+from ops.terminal.options import FILE_THERE, config_option, directory_option, load_configuration
+from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, print_json, print_rows
 
 
 @click.command()
@@ -102,52 +102,52 @@ def init(
     if only is not None:
         _init_server(directory, only)
     elif data_only:
-        _create_data(config_in_force(directory), directory, data_only=True)
+        _create_data_directories(config_in_force(directory), directory, data_only=True)
     elif not systemd or not config_path(directory).exists():
         # With --systemd, an existing cluster gets no data directories: the missing ones are on other machines.
-        config = prepare(directory, overrides={}, **options)
-        if config != next_config(directory):
+        config = prepare_cluster(directory, overrides={}, **options)
+        if config != load_next_start_config(directory):
             remedy = "init does not change it: edit it, or pass these options to `aulario up`"
             raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
-        _create_data(config, directory, data_only=False)
+        _create_data_directories(config, directory, data_only=False)
         click.echo(f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
-                   f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
+                   f"{format_count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
     if systemd:
         from ops.cluster.systemd_units import write_units
 
-        for path in write_units(next_config(directory), directory):
+        for path in write_units(load_next_start_config(directory), directory):
             click.echo(path)
 
 
-def _create_data(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
+def _create_data_directories(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
     from es.log.lmdb_log import DATA_FILE
-    from nodes.keys.key_management import make_missing
+    from nodes.keys.key_management import create_missing_keys
     from nodes.replication.datadir import initialise
-    from ops.log.subprocess_reader import from_child
+    from ops.log.subprocess_reader import call_in_child_process
 
-    if joined_machine(directory, config) is not None:
+    if machine_of_directory(directory, config) is not None:
         return  # the missing data and keys belong on other machines
-    with alone_in(directory):
+    with lock_cluster_directory(directory):
         if data_only or not any((server.data / DATA_FILE).exists() for server in config.servers):
             initialise(config, leaves_unusable=data_only)  # under `up`, the server reports a damaged log itself
         else:
-            from_child(directory, partial(initialise, config))
-        make_missing(config.keys, principals_of(config))
+            call_in_child_process(directory, partial(initialise, config))
+        create_missing_keys(config.keys, initial_principals(config))
 
 
 def _init_server(directory: Path, name: str) -> None:
     from nodes.replication.datadir import initialise_server
-    from ops.log.subprocess_reader import from_child
+    from ops.log.subprocess_reader import call_in_child_process
 
     if not config_path(directory).exists():
         remedy = "copy it there from another machine of the cluster, or omit --only to create a new cluster"
         raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     server = config.server(name)
     exists = server.data.exists()
-    with alone_in(directory):
+    with lock_cluster_directory(directory):
         if exists:
-            from_child(server.data, partial(initialise_server, config, server))
+            call_in_child_process(server.data, partial(initialise_server, config, server))
         else:
             initialise_server(config, server)
     outcome = "already exists" if exists else "created"
@@ -179,17 +179,19 @@ def validate(directory: Path, config_file: Path | None) -> None:
     """
     from nodes.rooms.catalog_file import cell_format_note, configured_calendars, configured_catalog, reservation_note
 
-    config = _load_next(directory, config_file)
+    config = _load_next_start_config(directory, config_file)
     configured_catalog(config)
     configured_calendars(config)
     click.echo(f"ok: cluster {config.cluster_id}, {len(config.servers)} servers, "
-               f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
+               f"{format_count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
     path = config_path(directory.absolute()) if config_file is None else config_file
-    for note in filter(None, (reservation_note(config), cell_format_note(config), profile_note(path, os.environ))):
+    for note in filter(
+        None, (reservation_note(config), cell_format_note(config), unused_profile_warning(path, os.environ))
+    ):
         click.echo(note, err=True)
-    if sets_nothing(path):
+    if has_no_settings(path):
         click.echo(f"{path} is empty: using the defaults", err=True)
-    if config_file is None and running_config(directory.absolute()) not in (None, config):
+    if config_file is None and load_running_config(directory.absolute()) not in (None, config):
         click.echo("the running cluster uses a different configuration: see aulario config show --running", err=True)
 
 
@@ -209,13 +211,15 @@ def show(directory: Path, config_file: Path | None, running: bool, output: str) 
       AULARIO_TIMING_PROFILE=slow aulario config show -o json
       aulario config show --dir cluster --running
     """
-    config = _load_running(directory, config_file) if running else _load_next(directory, config_file)
+    config = (
+        _load_running_config(directory, config_file) if running else _load_next_start_config(directory, config_file)
+    )
     config = replace(config, engine=config.engine and config.engine.redacted())
     root = directory if config_file is None else config_file.parent
     if output == JSON:
         print_json(asdict(config))
     else:
-        click.echo(render(config, root.absolute()), nl=False)
+        click.echo(render_toml(config, root.absolute()), nl=False)
 
 
 @config.command()
@@ -229,10 +233,12 @@ def ports(directory: Path, config_file: Path | None, output: str) -> None:
     Example:
       aulario config ports --dir cluster
     """
-    print_rows(_ports(_load_next(directory, config_file)), ("host", "port", "process", "use", "from"), output)
+    print_rows(
+        _port_rows(_load_next_start_config(directory, config_file)), ("host", "port", "process", "use", "from"), output
+    )
 
 
-def _ports(config: ClusterConfig) -> Iterator[dict[str, object]]:
+def _port_rows(config: ClusterConfig) -> Iterator[dict[str, object]]:
     """Yield a row for each port, naming listeners as the configuration and `nodes.transport.authorization` do."""
     from nodes.replication.server import DOORS
     from nodes.rooms.permissions import PROGRAMS
@@ -247,32 +253,36 @@ def _ports(config: ClusterConfig) -> Iterator[dict[str, object]]:
     if config.engine is None:
         listeners.append(("witness", WITNESS, config.witness.endpoint))
     listeners += [(f"faculty-{faculty.id}", PROGRAMS, faculty.endpoint) for faculty in config.faculties]
-    callers = roles_of(config).table
+    callers = listener_access_rules(config).table
     for part in config.parts:
         kind = part.name.partition("-")[0]
         listener = next(name for name in callers if name.startswith(kind))
         listeners.append((part.name, listener, part.endpoint))
     for process, listener, endpoint in listeners:
-        yield _port(process, listener, endpoint, ", ".join(callers[listener]))
-    for process, endpoint in process_names(config, with_standby=True).items():
-        yield _port(process, "http", endpoint, "aulario status, Prometheus")
+        yield _port_row(process, listener, endpoint, ", ".join(callers[listener]))
+    for process, endpoint in urls_by_process_name(config, with_standby=True).items():
+        yield _port_row(process, "http", endpoint, "aulario status, Prometheus")
     for interface in web_interfaces(config):
-        yield _port(f"web-{interface.name}", "http", interface.http, "aulario status, Prometheus")
+        yield _port_row(f"web-{interface.name}", "http", interface.http, "aulario status, Prometheus")
 
 
-def _port(process: str, use: str, endpoint: str, callers: str) -> dict[str, object]:
+def _port_row(process: str, use: str, endpoint: str, callers: str) -> dict[str, object]:
     address = urlsplit(endpoint)
     return {"host": address.hostname, "port": address.port, "process": process, "use": use, "from": callers}
 
 
-def _load_next(directory: Path, config_file: Path | None) -> ClusterConfig:
-    return next_config(directory.absolute()) if config_file is None else configuration(directory, config_file)
+def _load_next_start_config(directory: Path, config_file: Path | None) -> ClusterConfig:
+    return (
+        load_next_start_config(directory.absolute())
+        if config_file is None
+        else load_configuration(directory, config_file)
+    )
 
 
-def _load_running(directory: Path, config_file: Path | None) -> ClusterConfig:
+def _load_running_config(directory: Path, config_file: Path | None) -> ClusterConfig:
     if config_file is not None:
         raise click.UsageError("--running cannot be used with --config: pass the cluster's directory with --dir")
-    config = running_config(directory.absolute())
+    config = load_running_config(directory.absolute())
     if config is None:
         raise CommandExit(f"no cluster started by `aulario up` is running in {directory.absolute()}", REFUSED)
     return config

@@ -22,7 +22,7 @@ _ADDRESS_FIELDS: Final = slice(45, 49)
 """The fields of /proc/PID/stat with the addresses of the command line and environment, counted from the state field."""
 
 
-def can_be_copied() -> bool:
+def is_safe_to_fork() -> bool:
     """Return whether this process is single-threaded and so safe to fork.
 
     A forked child would inherit the locks of other threads, but not the threads that release them.
@@ -30,7 +30,7 @@ def can_be_copied() -> bool:
     return len(os.listdir("/proc/self/task")) == 1
 
 
-def run_as(command: Sequence[str], arguments: Sequence[str], environ: Mapping[str, str]) -> NoReturn:
+def run_cli_in_forked_child(command: Sequence[str], arguments: Sequence[str], environ: Mapping[str, str]) -> NoReturn:
     """Run `aulario` with `arguments` in a newly forked child, as if it had been started by `command`."""
     exit_code = 1
     try:

@@ -24,15 +24,26 @@ from es.replication.messages import ENGINE
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.jetstream import JetStreamConfig
 from nodes.process.parent_death import die_with_parent
-from nodes.replication.datadir import is_engines
-from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
-from ops.cluster.status_polling import observe
-from ops.config.directory import config_in_force, is_on_trial, trial_engine, write_whole
-from ops.log.reader import committed, logs_here, logs_that_ran, opened, place_of
-from ops.log.subprocess_reader import from_child
+from nodes.replication.datadir import is_external_log_copy
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, newest_checkpoints_path, read
+from ops.cluster.status_polling import fetch_cluster_status
+from ops.config.directory import (
+    config_in_force,
+    local_nats_engine_config,
+    uses_local_nats_engine,
+    write_file_atomically,
+)
+from ops.log.reader import (
+    committed_batches,
+    exclude_unused_log_copies,
+    local_log_directories,
+    open_log_readonly,
+    path_for_crash_message,
+)
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
-from ops.terminal.output import count
+from ops.terminal.output import format_count
 
 if TYPE_CHECKING:
     from nodes.jetstream.stream import LogStream
@@ -80,14 +91,14 @@ def fill(directory: Path) -> None:
     config = config_in_force(directory.absolute())
     if config.engine is None:
         raise ConfigError("engine", "this cluster does not store its log in JetStream; add an [engine] section first")
-    for server in observe(config)["servers"]:
+    for server in fetch_cluster_status(config)["servers"]:
         if server["in_sync"] and ENGINE.node not in server["in_sync"]:
             raise CommandExit(
                 f"server {server['name']} is still running without JetStream: stop the whole cluster first", REFUSED
             )
     present, added_count = fill_stream(config, config.engine)
     click.echo(
-        f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added_count} added"
+        f"stream {config.engine.stream}: {format_count(present, 'batch', 'batches')} already present, {added_count} added"
     )
 
 
@@ -103,22 +114,22 @@ def serve(directory: Path, parent: int | None) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    if not is_on_trial(config):
+    if not uses_local_nats_engine(config):
         raise ConfigError("engine", "this command requires a cluster created by `aulario up --engine`")
     if parent is not None:
         die_with_parent(parent)
     data = directory / "nats"
     data.mkdir(exist_ok=True)
-    address = ":".join(map(str, _address(config)))
+    address = ":".join(map(str, _nats_address(config)))
     # NATS opens its store before it binds its port, so a second server would open the files of the running one.
-    if why_silent(config) is None:
+    if why_nats_unreachable(config) is None:
         raise CommandExit(f"{address} is already in use; `aulario up` may be running this NATS server", REFUSED)
-    write_whole(data / "nats.conf", CONFIGURATION.format(place=address))
-    program = program_path()
+    write_file_atomically(data / "nats.conf", CONFIGURATION.format(place=address))
+    program = find_nats_server()
     os.execv(program, [program, "--config", str(data / "nats.conf"), "--store_dir", str(data)])
 
 
-def program_path() -> str:
+def find_nats_server() -> str:
     """Return the path of `nats-server` in this Python environment or on PATH. Raise `CommandExit` if missing or too
     old.
     """
@@ -133,18 +144,18 @@ def program_path() -> str:
     return path
 
 
-def why_silent(config: ClusterConfig) -> str | None:
+def why_nats_unreachable(config: ClusterConfig) -> str | None:
     """Return why the NATS server started by `aulario up --engine` is not reachable yet, or None if it is reachable."""
     try:
-        socket.create_connection(_address(config), timeout=1.0).close()
+        socket.create_connection(_nats_address(config), timeout=1.0).close()
     except OSError as error:
         return f"could not connect to {PROGRAM}: {error}"
     return None
 
 
-def _address(config: ClusterConfig) -> tuple[str, int]:
+def _nats_address(config: ClusterConfig) -> tuple[str, int]:
     """Return the host and port of the NATS server of `aulario up --engine`."""
-    host, _, port = trial_engine(config).urls[0].partition("//")[2].rpartition(":")
+    host, _, port = local_nats_engine_config(config).urls[0].partition("//")[2].rpartition(":")
     return host, int(port)
 
 
@@ -156,17 +167,20 @@ def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, in
 
     May raise `CommandExit` or `LogError`.
     """
-    local_logs = logs_that_ran(config, logs_here(config))
+    local_logs = exclude_unused_log_copies(config, local_log_directories(config))
     signed_checkpoints = [
         checkpoint
         for data in local_logs
         for server in config.servers
         for checkpoint in _stored_checkpoints(data, server.name)
     ]
-    end, data = from_child(
-        place_of(local_logs), lambda: max((_end_of(data, signed_checkpoints), data) for data in local_logs)
+    end, data = call_in_child_process(
+        path_for_crash_message(local_logs),
+        lambda: max((_last_possibly_committed_event(data, signed_checkpoints), data) for data in local_logs),
     )
-    return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed_checkpoints)))
+    return call_in_child_process(
+        data, lambda: asyncio.run(_copy_missing_batches(config, engine, data, end, signed_checkpoints))
+    )
 
 
 class LogEnd(NamedTuple):
@@ -178,35 +192,35 @@ class LogEnd(NamedTuple):
 
 def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
     """Return a server's signed checkpoints stored in a data directory. All events up to them were committed."""
-    stored_bytes = read(head_path(data, server), HEADS_BYTES_MAX)
+    stored_bytes = read(newest_checkpoints_path(data, server), HEADS_BYTES_MAX)
     return [] if stored_bytes is None else [item.checkpoint for item in stored_bytes.signed]
 
 
-def _end_of(data: Path, signed_checkpoints: Iterable[Checkpoint]) -> LogEnd:
+def _last_possibly_committed_event(data: Path, signed_checkpoints: Iterable[Checkpoint]) -> LogEnd:
     """Return the epoch and sequence number of the last event that may have been acknowledged to a client.
 
     The stored commit position lags behind it, so in a log replicated between servers every event counts. In a local
     copy of a JetStream log, only events up to the last checkpoint count, because JetStream may never have accepted
     later ones.
     """
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         head_seq = log.head().seq
         matching = (
             item.seq for item in signed_checkpoints if item.seq <= head_seq and find_contradiction(log, item) is None
         )
-        last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
+        last = log.batch_at(max([log.commit_seq(), *matching]) if is_external_log_copy(log) else head_seq)
         return LogEnd(0, 0) if last is None else LogEnd(last.epoch, last.last_seq)
 
 
-async def _fill(
+async def _copy_missing_batches(
     config: ClusterConfig, engine: JetStreamConfig, data: Path, end: LogEnd, signed_checkpoints: Iterable[Checkpoint]
 ) -> tuple[int, int]:
     stream, present = await _open_stream(engine)
     try:
         if stream.replicas != engine.replicas:
-            found_replicas = f"the stream {stream.name} has {count(stream.replicas, 'replica')}"
+            found_replicas = f"the stream {stream.name} has {format_count(stream.replicas, 'replica')}"
             click.echo(f"warning: {found_replicas}, but engine.replicas is {engine.replicas}", err=True)
-        with opened(data) as log:
+        with open_log_readonly(data) as log:
             stream_position = await stream.find(end.seq)
             local_stamp = log.stamp_at(stream_position.seq) if stream_position.seq else None
             if local_stamp is not None and (local_stamp.last_seq, local_stamp.hash) != (
@@ -223,8 +237,10 @@ async def _fill(
                         f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
                     )
                     raise CommandExit(f"{reason}: run this command on that server's machine", REFUSED)
-            missing_batches = committed(log, stream_position.seq + 1, end.seq) if end.seq else [first_batch(config)]
-            return present, await _append(stream, stream_position.position, missing_batches)
+            missing_batches = (
+                committed_batches(log, stream_position.seq + 1, end.seq) if end.seq else [build_first_batch(config)]
+            )
+            return present, await _append_batches(stream, stream_position.position, missing_batches)
     finally:
         await stream.close()
 
@@ -266,7 +282,7 @@ async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
         raise
 
 
-def first_batch(config: ClusterConfig) -> Batch:
+def build_first_batch(config: ClusterConfig) -> Batch:
     """Build the first batch of a new cluster's log.
 
     Servers never write it themselves, because an empty stream could also be one that has lost its events.
@@ -277,7 +293,7 @@ def first_batch(config: ClusterConfig) -> Batch:
     return batch.seal()
 
 
-async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) -> int:
+async def _append_batches(stream: LogStream, position: int, batches: Iterable[Batch]) -> int:
     """Append event batches to the JetStream stream after message `position`, and return how many were added.
 
     The writes can be pipelined because no server is writing to the stream yet.

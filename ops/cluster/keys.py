@@ -23,16 +23,16 @@ from nodes.keys.public_keys import (
     allowed_directory,
     load_public,
     public_directory,
-    public_name,
+    public_key_file_name,
 )
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import principal
-from ops.cluster.grants.commands import end_grants_of_keys
-from ops.config.application_lookup import kinds_of
+from ops.cluster.grants.commands import log_key_revocations
+from ops.config.application_lookup import principal_kinds
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
+from ops.terminal.options import FILE_THERE, config_option, directory_option, format_cluster_flag, load_configuration
 from ops.terminal.output import CSV, JSON, TABLE, natural_sort_key, output_option, print_rows
-from ops.terminal.streams import telling
+from ops.terminal.streams import report_outcome_if_stdout_fails
 
 LISTENING = ("server", "witness", "faculty", "binder", "lock", "store")
 """The kinds of principals that accept connections."""
@@ -44,7 +44,7 @@ _NO_KEY: Mapping[str, Any] = {
 COLUMNS = ("principal", "fingerprint", "created", "allowed", "secret", "problem")
 
 
-def named_principal(text: str) -> Principal:
+def parse_principal(text: str) -> Principal:
     """Parse a command-line value as a key owner (principal) of the rooms or chat application, such as `server:a`."""
     with suppress(ValueError):
         return principals.principal(text, OF_CHAT)
@@ -54,7 +54,7 @@ def named_principal(text: str) -> Principal:
         raise click.BadParameter(str(error)) from None
 
 
-def named_key(text: str) -> str:
+def parse_fingerprint(text: str) -> str:
     """Validate a command-line value as a key fingerprint."""
     if re.fullmatch(f"[0-9a-f]{{{FINGERPRINT_CHARS}}}", text):
         return text
@@ -77,7 +77,7 @@ def keys() -> None:
 
 
 @keys.command()
-@click.argument("principal", type=named_principal)
+@click.argument("principal", type=parse_principal)
 @click.option("--allow/--no-allow", default=True, help="Allow the new key on this host (default), or only create it.")
 @directory_option
 @config_option
@@ -89,12 +89,14 @@ def new(principal: Principal, allow: bool, directory: Path, config_file: Path | 
       aulario keys new operator:ana
       aulario keys new 'program:3/*' --no-allow
     """
-    config = configuration(directory, config_file)
+    config = load_configuration(directory, config_file)
     if not _is_configured(principal, config):
         click.echo(f"note: {principal} does not appear in this configuration", err=True)
     public_keys = make_keys(config.keys, principal, let_in=allow)
-    with telling(f"{principal} has the key {public_keys.fingerprint}{'' if allow else ', which is not allowed here'}"):
-        _print_created(config.keys, public_keys, allowed=allow)
+    with report_outcome_if_stdout_fails(
+        f"{principal} has the key {public_keys.fingerprint}{'' if allow else ', which is not allowed here'}"
+    ):
+        _print_created_keys(config.keys, public_keys, allowed=allow)
 
 
 @keys.command("list")
@@ -111,9 +113,9 @@ def list_keys(directory: Path, config_file: Path | None, output: str) -> None:
       aulario keys list --dir cluster
       aulario keys list -o json
     """
-    config = configuration(directory, config_file)
+    config = load_configuration(directory, config_file)
     keys_dir = config.keys
-    print_rows(_rows(keys_dir, kinds_of(config)), COLUMNS if output == TABLE else (*COLUMNS, "file"), output)
+    print_rows(_key_rows(keys_dir, principal_kinds(config)), COLUMNS if output == TABLE else (*COLUMNS, "file"), output)
     if output == TABLE:
         click.echo(f"public files to copy to other hosts: {allowed_directory(keys_dir)}")
 
@@ -129,21 +131,21 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
     Example:
       aulario keys allow /media/usb/server-b.4f1c09a2b7d85e63.toml --dir cluster
     """
-    config = configuration(directory, config_file)
-    public_keys = load_public(file, kinds_of(config))
+    config = load_configuration(directory, config_file)
+    public_keys = load_public(file, principal_kinds(config))
     other_keys = allow_key(config.keys, public_keys)
     allowed = f"allowed: {public_keys.principal} {public_keys.fingerprint}"
-    with telling(allowed):
+    with report_outcome_if_stdout_fails(allowed):
         click.echo(allowed)
-        _print_still_allowed(public_keys.principal, other_keys, where_of(directory, config_file))
+        _print_still_allowed_keys(public_keys.principal, other_keys, format_cluster_flag(directory, config_file))
 
 
 @keys.command()
-@click.argument("principal", type=named_principal)
+@click.argument("principal", type=parse_principal)
 @click.option(
     "--key",
     "fingerprint",
-    type=named_key,
+    type=parse_fingerprint,
     metavar="FINGERPRINT",
     help="Revoke only this key (default: all of the principal's keys).",
 )
@@ -159,22 +161,22 @@ def revoke(principal: Principal, fingerprint: str | None, directory: Path, confi
       aulario keys revoke operator:ana
       aulario keys revoke server:b --key 4f1c09a2b7d85e63
     """
-    config = configuration(directory, config_file)
+    config = load_configuration(directory, config_file)
     keys_dir = config.keys
     revoked_keys = revoke_keys(keys_dir, principal, fingerprint)
     if not revoked_keys:
         problem = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
         raise CommandExit(f"{problem} is allowed in {allowed_directory(keys_dir)}", REFUSED)
-    with telling(f"revoked: {principal} {', '.join(revoked_keys)}"):
-        end_grants_of_keys(config, directory, principal, revoked_keys)
+    with report_outcome_if_stdout_fails(f"revoked: {principal} {', '.join(revoked_keys)}"):
+        log_key_revocations(config, directory, principal, revoked_keys)
         for key in revoked_keys:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster:")
-        _print_revoke_commands(principal, revoked_keys, where_of(directory, config_file))
+        _print_revoke_commands(principal, revoked_keys, format_cluster_flag(directory, config_file))
 
 
 @keys.command()
-@click.argument("principal", type=named_principal)
+@click.argument("principal", type=parse_principal)
 @click.option("--keep-old", is_flag=True, help="Keep allowing the old key, for other holders of a copy.")
 @directory_option
 @config_option
@@ -189,18 +191,20 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
       aulario keys rotate server:b
       aulario keys rotate server:b --keep-old
     """
-    config = configuration(directory, config_file)
-    keys_dir, cluster_option = config.keys, where_of(directory, config_file)
+    config = load_configuration(directory, config_file)
+    keys_dir, cluster_option = config.keys, format_cluster_flag(directory, config_file)
     rotated = rotate_keys(keys_dir, principal, keep_old=keep_old)
-    with telling(f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"):
-        end_grants_of_keys(config, directory, principal, rotated.ended)
-        file = _print_created(keys_dir, rotated.public, allowed=True)
+    with report_outcome_if_stdout_fails(
+        f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"
+    ):
+        log_key_revocations(config, directory, principal, rotated.ended)
+        file = _print_created_keys(keys_dir, rotated.public, allowed=True)
         for key in rotated.ended:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster, once the public file is there:")
         click.echo(f"  aulario keys allow {quote(file.name)} {cluster_option}")
         _print_revoke_commands(principal, rotated.ended, cluster_option)
-        _print_still_allowed(principal, rotated.others, cluster_option)
+        _print_still_allowed_keys(principal, rotated.others, cluster_option)
 
 
 def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
@@ -215,8 +219,8 @@ def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
     return True
 
 
-def _print_created(keys_dir: Path, public_keys: PublicKeys, *, allowed: bool) -> Path:
-    file = (allowed_directory(keys_dir) if allowed else public_directory(keys_dir)) / public_name(public_keys)
+def _print_created_keys(keys_dir: Path, public_keys: PublicKeys, *, allowed: bool) -> Path:
+    file = (allowed_directory(keys_dir) if allowed else public_directory(keys_dir)) / public_key_file_name(public_keys)
     click.echo(
         f"created: {public_keys.principal} {public_keys.fingerprint}{'' if allowed else ', which is not allowed here'}"
     )
@@ -224,7 +228,7 @@ def _print_created(keys_dir: Path, public_keys: PublicKeys, *, allowed: bool) ->
     return file
 
 
-def _print_still_allowed(principal: Principal, other_keys: Iterable[str], cluster_option: str) -> None:
+def _print_still_allowed_keys(principal: Principal, other_keys: Iterable[str], cluster_option: str) -> None:
     for key in other_keys:
         click.echo(f"still allowed: {principal} {key}; once it is no longer in use, run on every host:")
         _print_revoke_commands(principal, [key], cluster_option)
@@ -232,25 +236,25 @@ def _print_still_allowed(principal: Principal, other_keys: Iterable[str], cluste
 
 def _print_revoke_commands(principal: Principal, fingerprints: Iterable[str], cluster_option: str) -> None:
     for key in fingerprints:
-        click.echo(f"  {_revoke_command(principal, key)} {cluster_option}")
+        click.echo(f"  {_format_revoke_command(principal, key)} {cluster_option}")
 
 
-def _revoke_command(principal: Principal, fingerprint: str) -> str:
+def _format_revoke_command(principal: Principal, fingerprint: str) -> str:
     return f"aulario keys revoke {quote(str(principal))} --key {fingerprint}"
 
 
-def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
+def _key_rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
     """Yield a table row for each key that is allowed or whose secret is on this host, then one per invalid key file."""
     allow_list = AllowList(keys_dir)
     key_dir = allowed_directory(keys_dir)
-    rows = {(item.principal, item.fingerprint): _row(item, key_dir, allowed=True) for item in allow_list.all()}
+    rows = {(item.principal, item.fingerprint): _key_row(item, key_dir, allowed=True) for item in allow_list.all()}
     problems = [*allow_list.problems]
     for stored_secret in stored_secrets(keys_dir, kinds):
         if stored_secret.public is None:
             problems.append(stored_secret.problem or "")
             continue
         key = (stored_secret.public.principal, stored_secret.public.fingerprint)
-        row = rows.setdefault(key, _row(stored_secret.public, public_directory(keys_dir), allowed=False))
+        row = rows.setdefault(key, _key_row(stored_secret.public, public_directory(keys_dir), allowed=False))
         row |= {
             "secret": True,
             "problem": stored_secret.problem or _missing_secret_warning(stored_secret.public, allow_list),
@@ -260,8 +264,8 @@ def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
     yield from ({**_NO_KEY, "problem": problem} for problem in problems)
 
 
-def _row(public_keys: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
-    file = key_dir / public_name(public_keys)
+def _key_row(public_keys: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
+    file = key_dir / public_key_file_name(public_keys)
     return {
         "principal": str(public_keys.principal), "fingerprint": public_keys.fingerprint, "created": public_keys.created,
         "allowed": allowed, "secret": False, "problem": None, "file": str(file) if file.exists() else None,
@@ -276,7 +280,7 @@ def _old_key_warning(row: Mapping[str, Any], allow_list: AllowList) -> str | Non
         return None
     return (
         f"still allowed despite a newer key; once it is no longer in use, run on every host: "
-        f"{_revoke_command(owner, row['fingerprint'])}"
+        f"{_format_revoke_command(owner, row['fingerprint'])}"
     )
 
 

@@ -17,22 +17,37 @@ from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.process.memory_file import memory_file
 from nodes.process.preloading import import_and_freeze
+from nodes.rooms.clients.interrupts import ignore_interrupts as ignore_interrupts
 from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_signals
-from nodes.rooms.clients.interrupts import undisturbed as undisturbed
 from nodes.rooms.permissions import PROGRAMS
-from nodes.transport.connection_limits import LEAST_PART, OWN_DESCRIPTORS, wanted_limits
-from ops.cluster.status_polling import fetch_status, label, not_ours, observe, process_names, unreadiness
-from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
-from ops.config.application_lookup import import_processes, processes_of
+from nodes.transport.connection_limits import LEAST_PART, OWN_DESCRIPTORS, default_limits
+from ops.cluster.status_polling import (
+    describe_pid_mismatches,
+    fetch_cluster_status,
+    fetch_status,
+    process_label,
+    urls_by_process_name,
+    why_cluster_not_ready,
+)
+from ops.cluster.supervisor import (
+    ERROR_PREFIX,
+    SENTENCE_BYTES_MAX,
+    LaunchOptions,
+    Supervisor,
+    Surround,
+    default_launch_options,
+    spawn_aulario,
+)
+from ops.config.application_lookup import preload_process_modules, process_principals
 from ops.config.directory import (
-    is_on_trial,
     log_directory,
     run_directory,
     running_config_path,
-    write_processes,
+    uses_local_nats_engine,
+    write_process_ids,
     write_running_config,
 )
-from ops.config.machines import Machine, joined_machine
+from ops.config.machines import Machine, machine_of_directory
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 
@@ -60,7 +75,7 @@ class RunningCluster(NamedTuple):
 def running_cluster(
     directory: Path,
     config: ClusterConfig,
-    surroundings: Surround = plainly,
+    surroundings: Surround = default_launch_options,
     *,
     whole: bool = True,
     shared: bool = False,
@@ -84,31 +99,31 @@ def running_cluster(
         lock = DirectoryLock(run)
     except LogInUse:
         raise CommandExit(f"a cluster is already running in {directory}", REFUSED) from None
-    supervisor = Supervisor(log_directory(directory), lambda pids: write_processes(directory, pids), surroundings)
+    supervisor = Supervisor(log_directory(directory), lambda pids: write_process_ids(directory, pids), surroundings)
     try:
         write_running_config(directory, config)
-        with _initialising(directory):
-            import_processes(config)
-        machine = joined_machine(directory, config)
+        with _initialize_data_in_background(directory):
+            preload_process_modules(config)
+        machine = machine_of_directory(directory, config)
         if machine is None:  # a joined machine must be able to start while another machine's keys are revoked
             _check_keys(config, directory)
-        names = process_names(config) if machine is None else machine.process_names
-        commands = {name: _command(config, name, directory, surroundings(name)) for name in names}
+        names = urls_by_process_name(config) if machine is None else machine.process_names
+        commands = {name: _launch_arguments(config, name, directory, surroundings(name)) for name in names}
         if machine is not None:
             _start_machine(supervisor, config, commands, shared=shared)
-            yield RunningCluster(config, supervisor, observe(config), machine=machine)
+            yield RunningCluster(config, supervisor, fetch_cluster_status(config), machine=machine)
             return
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
-        if config.engine is not None and is_on_trial(config):
-            from ops.cluster.jetstream_setup import SERVE, fill_stream, why_silent
+        if config.engine is not None and uses_local_nats_engine(config):
+            from ops.cluster.jetstream_setup import SERVE, fill_stream, why_nats_unreachable
 
-            supervisor.start_beside(SERVE, _command(config, SERVE, directory, surroundings(SERVE)))
-            supervisor.await_ready(lambda: why_silent(config), READY_WITHIN_S)
+            supervisor.start_auxiliary(SERVE, _launch_arguments(config, SERVE, directory, surroundings(SERVE)))
+            supervisor.await_ready(lambda: why_nats_unreachable(config), READY_WITHIN_S)
             fill_stream(config, config.engine)
-        ready_status = _start(supervisor, config, commands, failed_processes, shared=shared, preload=preload)
+        ready_status = _start_cluster(supervisor, config, commands, failed_processes, shared=shared, preload=preload)
         yield RunningCluster(config, supervisor, ready_status, failed_processes.names)
     finally:
-        with undisturbed():
+        with ignore_interrupts():
             supervisor.stop()
             running_config_path(directory).unlink(missing_ok=True)
             lock.release()
@@ -128,55 +143,55 @@ class _FailedProcesses:
         self.names: list[str] = []
         self._commands = dict(commands)
         self._supervisor = supervisor
-        self._servers = {f"server-{server.name}" for server in config.servers}
+        self._server_processes = {f"server-{server.name}" for server in config.servers}
         data = {f"server-{server.name}": server.data for server in config.servers}
         data |= {f"faculty-{faculty.id}": faculty.data for faculty in config.faculties}
-        self._data = {} if whole else data
+        self._data_directories = {} if whole else data
 
-    def may_end(self, name: str) -> bool:
+    def tolerate_exit(self, name: str) -> bool:
         """Handle a process exit and return whether startup can continue. Raise `CommandExit` if no server is left."""
         if name.startswith(FACULTIES):
             # One faculty failed: start each in its own process, so that the others can run.
-            members = self._supervisor.members(name)
-            self._supervisor.drop(name)
+            members = self._supervisor.member_names(name)
+            self._supervisor.stop_tracking(name)
             self._supervisor.start({member: self._commands[member] for member in members})
             return True
-        if name not in self._data:
+        if name not in self._data_directories:
             return False
-        failure = self._supervisor.failure(name)
-        is_disk_error = failure.exit_code in (USAGE, UNREACHABLE) and str(self._data[name]) in str(failure)
+        failure = self._supervisor.exit_error(name)
+        is_disk_error = failure.exit_code in (USAGE, UNREACHABLE) and str(self._data_directories[name]) in str(failure)
         if failure.exit_code != INTEGRITY and not is_disk_error:
             return False
         self.names.append(name)
-        if self._servers <= set(self.names):
-            raise self._error(self._servers)
+        if self._server_processes <= set(self.names):
+            raise self._startup_error(self._server_processes)
         return True
 
-    def refuse_without(self, in_sync: Iterable[str]) -> None:
+    def require_in_sync_server(self, in_sync: Iterable[str]) -> None:
         """Raise `CommandExit` if every up-to-date server failed to start, since no other may become primary."""
         required_processes = {f"server-{name}" for name in in_sync}
         if required_processes and required_processes <= set(self.names):
-            raise self._error(
+            raise self._startup_error(
                 required_processes, "; the other servers may lack committed events, so none can become primary"
             )
 
-    def _error(self, servers: Set[str], consequence: str = "") -> CommandExit:
-        failures = [self._supervisor.failure(name) for name in self.names if name in servers]
+    def _startup_error(self, servers: Set[str], consequence: str = "") -> CommandExit:
+        failures = [self._supervisor.exit_error(name) for name in self.names if name in servers]
         return CommandExit(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
 
-    def explain(self, reason: str | None) -> str | None:
+    def append_errors_to(self, reason: str | None) -> str | None:
         """Append the errors of the failed processes to `reason`, the reason that the cluster is not ready."""
-        return reason and "; ".join([reason, *(str(self._supervisor.failure(name)) for name in self.names)])
+        return reason and "; ".join([reason, *(str(self._supervisor.exit_error(name)) for name in self.names)])
 
-    def without(self, cluster_status: dict[str, Any]) -> dict[str, Any]:
+    def status_without_failed(self, cluster_status: dict[str, Any]) -> dict[str, Any]:
         """Return the cluster status without the processes that failed to start."""
         kinds = ("servers", "faculties")
         return cluster_status | {
-            kind: [item for item in cluster_status[kind] if label(item) not in self.names] for kind in kinds
+            kind: [item for item in cluster_status[kind] if process_label(item) not in self.names] for kind in kinds
         }
 
 
-def _start(
+def _start_cluster(
     supervisor: Supervisor,
     config: ClusterConfig,
     commands: dict[str, list[str]],
@@ -192,12 +207,12 @@ def _start(
     first = tuple(name for name in ("witness", f"server-{config.preferred}") if name in commands)
     supervisor.start({name: commands.pop(name) for name in first})
 
-    def why_not_first() -> str | None:
+    def why_first_processes_not_ready() -> str | None:
         return _why_unresponsive(supervisor, config, [name for name in first if name not in failed_processes.names])
 
-    supervisor.await_ready(why_not_first, READY_WITHIN_S, failed_processes.may_end)
+    supervisor.await_ready(why_first_processes_not_ready, READY_WITHIN_S, failed_processes.tolerate_exit)
     separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
-    faculties, members = faculty_processes(separate, shared=shared)
+    faculties, members = group_faculties_into_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
     for module in preload:  # only now, so that the cluster's processes do not inherit the modules
         with suppress(ImportError):  # the process that needs the module reports this, and the cluster keeps running
@@ -205,12 +220,14 @@ def _start(
     ready_status: dict[str, Any] = {}
 
     def why_not_ready() -> str | None:
-        ready_status.update(observe(config))
-        failed_processes.refuse_without(ready_status.get("witness", {}).get("in_sync") or ())
-        other_processes = failed_processes.without(ready_status)
-        return failed_processes.explain(not_ours(other_processes, supervisor.pids()) or unreadiness(other_processes))
+        ready_status.update(fetch_cluster_status(config))
+        failed_processes.require_in_sync_server(ready_status.get("witness", {}).get("in_sync") or ())
+        other_processes = failed_processes.status_without_failed(ready_status)
+        return failed_processes.append_errors_to(
+            describe_pid_mismatches(other_processes, supervisor.pids()) or why_cluster_not_ready(other_processes)
+        )
 
-    supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.may_end)
+    supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.tolerate_exit)
     return ready_status
 
 
@@ -220,24 +237,24 @@ def _start_machine(
     """Start the processes of one machine, and wait until each responds."""
     separate = {name: command for name, command in commands.items() if name.startswith("faculty-")}
     other_commands = {name: command for name, command in commands.items() if name not in separate}
-    faculties, members = faculty_processes(separate, shared=shared)
+    faculties, members = group_faculties_into_processes(separate, shared=shared)
     supervisor.start(other_commands | faculties, members)
     supervisor.await_ready(lambda: _why_unresponsive(supervisor, config, commands), READY_WITHIN_S)
 
 
 def _why_unresponsive(supervisor: Supervisor, config: ClusterConfig, names: Iterable[str]) -> str | None:
     """Return a message that lists the named processes that do not respond yet, or None if all do."""
-    http, pids = process_names(config), supervisor.pids()
+    http, pids = urls_by_process_name(config), supervisor.pids()
     unresponsive = [name for name in names if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
     return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
 
 def faculties_per_process() -> int:
     """Return how many faculties fit the open file limit of one process."""
-    return available_descriptors() // (OWN_DESCRIPTORS + int(sum(wanted_limits(PROGRAMS)) * LEAST_PART))
+    return available_descriptors() // (OWN_DESCRIPTORS + int(sum(default_limits(PROGRAMS)) * LEAST_PART))
 
 
-def faculty_processes(
+def group_faculties_into_processes(
     separate: Mapping[str, list[str]], *, shared: bool, is_first: bool = True
 ) -> tuple[dict[str, list[str]], dict[str, list[str]]]:
     """Group faculties into processes. Return the arguments of each process, and the members of the shared ones.
@@ -259,9 +276,11 @@ def faculty_processes(
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
-    from nodes.keys.key_management import not_let_in
+    from nodes.keys.key_management import without_allowed_key
 
-    revoked_principals = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
+    revoked_principals = (
+        without_allowed_key(config.keys, process_principals(config)) if config.security == CURVE else ()
+    )
     if revoked_principals:
         rotate = pasteable_command("keys rotate", [revoked_principals[0]], pasteable_option("--dir", directory))
         raise CommandExit(
@@ -279,20 +298,20 @@ def process_command(config: ClusterConfig, name: str) -> list[str]:
     return [kind, *([argument] if argument else [])]
 
 
-def _command(config: ClusterConfig, name: str, directory: Path, surroundings: LaunchOptions) -> list[str]:
+def _launch_arguments(config: ClusterConfig, name: str, directory: Path, surroundings: LaunchOptions) -> list[str]:
     config_file = surroundings.config_file
     cluster_option = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
     return [*process_command(config, name), *cluster_option]
 
 
 @contextmanager
-def _initialising(directory: Path) -> Iterator[None]:
+def _initialize_data_in_background(directory: Path) -> Iterator[None]:
     """Create the data directories in a child process while the block runs.
 
     Reading a damaged log can crash the child. That is ignored here, since the server reports the damage itself.
     """
     with memory_file() as output:
-        child = spawn(["init", "--dir", str(directory), "--data-only"], output)
+        child = spawn_aulario(["init", "--dir", str(directory), "--data-only"], output)
         try:
             yield
         finally:

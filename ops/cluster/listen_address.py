@@ -36,13 +36,13 @@ def is_exposed(address: IpAddress | None) -> bool:
     return address is not None and not address.is_loopback
 
 
-def host_and_port(address: IpAddress | None, port: int) -> str:
+def format_host_and_port(address: IpAddress | None, port: int) -> str:
     """Format an address and port as in a URL."""
     return f"[{address}]:{port}" if isinstance(address, IPv6Address) else f"{address or HOST}:{port}"
 
 
 @contextmanager
-def listening(server: str, address: IpAddress | None, port: int) -> Iterator[list[socket.socket]]:
+def open_listeners(server: str, address: IpAddress | None, port: int) -> Iterator[list[socket.socket]]:
     """Yield sockets that listen on `address` and on 127.0.0.1, where `aulario up` and sign-in links connect.
 
     Raise CommandExit, naming the `server`, if one cannot be bound.
@@ -50,10 +50,10 @@ def listening(server: str, address: IpAddress | None, port: int) -> Iterator[lis
     address = address or LOOPBACK
     addresses = [address] if address == LOOPBACK or address.is_unspecified else [LOOPBACK, address]
     with ExitStack() as stack:
-        yield [stack.enter_context(_listen(server, ip, port)) for ip in addresses]
+        yield [stack.enter_context(_open_listener(server, ip, port)) for ip in addresses]
 
 
-def _listen(server: str, address: IpAddress, port: int) -> socket.socket:
+def _open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
     is_ipv6 = isinstance(address, IPv6Address)
     try:
         listener = socket.create_server(
@@ -63,7 +63,9 @@ def _listen(server: str, address: IpAddress, port: int) -> socket.socket:
         )
     except OSError as error:
         reason = os.strerror(error.errno or 0)
-        raise CommandExit(f"{server} cannot listen on {host_and_port(address, port)}: {reason}", UNREACHABLE) from None
+        raise CommandExit(
+            f"{server} cannot listen on {format_host_and_port(address, port)}: {reason}", UNREACHABLE
+        ) from None
     # Connections inherit this. Without it, a response's body waits 40 ms for the acknowledgement of its headers.
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener

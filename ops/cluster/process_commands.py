@@ -10,24 +10,28 @@ from typing import Any
 import click
 
 from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig
-from nodes.config.file import profile_note
+from nodes.config.file import unused_profile_warning
 from nodes.process import logs
-from ops.config.directory import config_path, running_config
-from ops.terminal.options import configuration, process_options
+from ops.config.directory import config_path, load_running_config
+from ops.terminal.options import load_configuration, process_options
 
 
-def begin(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
+def initialize_process(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     """Set up logging, make this process exit with its parent if requested, and return its configuration."""
     if options["parent"] is not None:
         from nodes.process.parent_death import die_with_parent
 
         die_with_parent(options["parent"])
-    config = configuration(options["directory"], options["config_file"])
+    config = load_configuration(options["directory"], options["config_file"])
     log_file: Path | None = options["log_file"]
     logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
     directory = options["directory"].absolute()
-    is_under_up = options["config_file"] is None and running_config(directory) is not None  # `up` has warned already
-    if not is_under_up and (note := profile_note(options["config_file"] or config_path(directory), os.environ)):
+    is_under_up = (
+        options["config_file"] is None and load_running_config(directory) is not None
+    )  # `up` has warned already
+    if not is_under_up and (
+        note := unused_profile_warning(options["config_file"] or config_path(directory), os.environ)
+    ):
         logs.logger().warning(note)
     return config
 
@@ -47,7 +51,7 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
       aulario server b --config /etc/aulario.toml --log-file server_all.txt
       aulario server b --dir cluster --rebuild
     """
-    config = begin("server", name, options)
+    config = initialize_process("server", name, options)
     server_config = config.server(name)
     from nodes.replication import datadir
 
@@ -81,7 +85,7 @@ def witness(rebuild: bool, **options: Any) -> None:
       aulario witness --dir cluster
       aulario witness --dir cluster --rebuild
     """
-    config = begin("witness", "witness", options)
+    config = initialize_process("witness", "witness", options)
     from nodes.replication import datadir
     from nodes.replication import witness as process
 
@@ -108,7 +112,7 @@ def faculty(faculty_ids: tuple[int, ...], pattern: str | None, **options: Any) -
       aulario faculty 1 2 3 --dir cluster
       aulario faculty 3 --pattern lbb --log-file faculty_requests.txt
     """
-    config = begin("faculty", f"faculty:{faculty_ids[0]}", options)
+    config = initialize_process("faculty", f"faculty:{faculty_ids[0]}", options)
     for faculty_id in faculty_ids:
         config.faculty(faculty_id)
     if pattern is not None:

@@ -14,11 +14,11 @@ from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.faculty import program_registry
-from ops.cluster.machines.bundle_contents import copy_public_keys, copy_settings, principals_on
-from ops.config.application_lookup import kinds_of
-from ops.config.directory import config_path, next_config
-from ops.config.machines import MACHINE_FILE, Machine, machines_of
-from ops.log.program_ids import create_registry, read_program_ids
+from ops.cluster.machines.bundle_contents import copy_public_keys, copy_settings, machine_principals
+from ops.config.application_lookup import principal_kinds
+from ops.config.directory import config_path, load_next_start_config
+from ops.config.machines import MACHINE_FILE, Machine, list_machines
+from ops.log.program_ids import create_program_registry, read_program_ids
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 from ops.terminal.wrapping import echo
@@ -39,32 +39,34 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     Example:
       aulario replace-witness new --dir cluster
     """
-    from nodes.replication.datadir import known_servers, save_known
+    from nodes.replication.datadir import export_registers, exported_register_servers
 
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     local_servers = _require_stopped_servers(config, directory)
-    machine = next((machine for machine in machines_of(config) if machine.has_witness), None)
+    machine = next((machine for machine in list_machines(config) if machine.has_witness), None)
     if machine is None:
         raise CommandExit(
             "this cluster keeps its log in NATS, and has no witness; see aulario replace-machine", REFUSED
         )
     if not config_path(new).exists():
         _create_directory(new, config, directory, machine._replace(faculties=()) if witness_only else machine)
-    new_config = next_config(new.absolute())
+    new_config = load_next_start_config(new.absolute())
     witness = new_config.witness
-    new_keys = [secret.public for secret in stored_secrets(new / "keys", kinds_of(config)) if secret.public is not None]
+    new_keys = [
+        secret.public for secret in stored_secrets(new / "keys", principal_kinds(config)) if secret.public is not None
+    ]
     keeps_faculties = bool(machine.faculties) and all(key.principal.kind != "faculty" for key in new_keys)
     for server in local_servers:
-        save_known(server, witness.data)
+        export_registers(server, witness.data)
         if not keeps_faculties:
             _save_program_ids(server.data, new_config, machine)
     for keys in (new / "keys", config.keys):
         if machine.servers or keeps_faculties:  # the machine's other keys remain in use
             for key in new_keys:
-                _allow(keys, key)
+                _allow_replacement_key(keys, key)
         else:
             replace_machine_keys(keys, machine.name, new_keys)
-    known_names = known_servers(witness.data)
+    known_names = exported_register_servers(witness.data)
     missing_servers = [server.name for server in config.servers if server.name not in known_names]
     server_names = ", ".join(f"server {name}" for name in known_names)
     echo(f"{new}: saved the state of {server_names}")
@@ -89,9 +91,9 @@ def _create_directory(new: Path, config: ClusterConfig, directory: Path, machine
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
     copy_public_keys(config.keys, new / "keys")
-    create_machine_keys(new / "keys", principals_on(machine._replace(servers=()), config), AllowList(config.keys))
+    create_machine_keys(new / "keys", machine_principals(machine._replace(servers=()), config), AllowList(config.keys))
     copy_settings(config, directory.absolute(), machine, new)  # last, because aulario.toml marks it as complete
-    if len(machines_of(config)) == 1:
+    if len(list_machines(config)) == 1:
         (new / MACHINE_FILE).unlink()
 
 
@@ -101,10 +103,10 @@ def _save_program_ids(data: Path, new_config: ClusterConfig, machine: Machine) -
     for lost_faculty in machine.faculties:
         faculty_data, ids = new_config.faculty(lost_faculty.id).data, program_ids.get(lost_faculty.id, {})
         if not faculty_data.exists() or len(ids) > len(program_registry.load(faculty_data)):
-            create_registry(faculty_data, ids)
+            create_program_registry(faculty_data, ids)
 
 
-def _allow(keys: Path, public_keys: PublicKeys) -> None:
+def _allow_replacement_key(keys: Path, public_keys: PublicKeys) -> None:
     """Add a replacement key to the allow-list, and revoke the lost machine's key.
 
     Program keys are not revoked, because programs on other machines may share the principal.

@@ -16,7 +16,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
-from nodes.keys.key_file import give_to_owner_of, make_directory
+from nodes.keys.key_file import chown_like_directory, make_directory
 from ops.terminal.options import pasteable_command, pasteable_option
 
 VALID_S: Final = 600
@@ -33,24 +33,24 @@ def web_directory(directory: Path) -> Path:
     return directory / "web"
 
 
-def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
+def create_sign_in_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
     """Create and return a sign-in code for the cluster in `directory`, deleting expired codes.
 
     If `alone` names principals, one on each line, the session can act only as those. Raises OSError.
     """
-    folder = _folder(directory, expires)
+    folder = _code_directory(directory, expires)
     make_directory(web_directory(directory), 0o700)
     make_directory(folder, 0o700)
     if expires:
         for path in folder.iterdir():
             with suppress(FileNotFoundError):  # redeemed concurrently
-                if not _is_valid(path.stat()):
+                if not _is_code_unexpired(path.stat()):
                     path.unlink()
     code = random_code()
-    descriptor = os.open(folder / hash_of(code), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    descriptor = os.open(folder / hash_sign_in_code(code), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         os.write(descriptor, alone.encode())
-        give_to_owner_of(folder, descriptor)
+        chown_like_directory(folder, descriptor)
     finally:
         os.close(descriptor)
     return code
@@ -62,34 +62,34 @@ def random_code(length: int = _LENGTH) -> str:
     return "-".join(letters[i : i + _GROUP] for i in range(0, length, _GROUP))
 
 
-def hash_of(code_text: str) -> str:
+def hash_sign_in_code(code_text: str) -> str:
     """Return the name under which a code is stored. Case, spaces, hyphens and look-alike letters do not matter."""
     return sha256(code_text.upper().translate(_NORMALIZATION).encode()).hexdigest()
 
 
-def take(directory: Path, code_text: str, *, expires: bool = True) -> str | None:
+def redeem_sign_in_code(directory: Path, code_text: str, *, expires: bool = True) -> str | None:
     """Redeem a code, so that it cannot be used again.
 
     Return the principals that it is restricted to, an empty string if it is unrestricted, or None if it is invalid or
     expired. Raises OSError.
     """
-    path = _folder(directory, expires) / hash_of(code_text)
+    path = _code_directory(directory, expires) / hash_sign_in_code(code_text)
     try:
         status, alone = path.stat(), path.read_text(encoding="utf-8")
         path.unlink()
     except FileNotFoundError:
         return None
-    return alone if not expires or _is_valid(status) else None
+    return alone if not expires or _is_code_unexpired(status) else None
 
 
-def _folder(directory: Path, expires: bool) -> Path:
+def _code_directory(directory: Path, expires: bool) -> Path:
     return web_directory(directory) / ("codes" if expires else "links")
 
 
-def _is_valid(status: os.stat_result) -> bool:
+def _is_code_unexpired(status: os.stat_result) -> bool:
     return time.time() - status.st_mtime < VALID_S
 
 
-def link_command(directory: Path) -> str:
+def sign_in_link_command(directory: Path) -> str:
     """Return the shell command that prints a sign-in link."""
     return pasteable_command("web link", (), pasteable_option("--dir", directory))

@@ -14,14 +14,26 @@ import click
 from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from ops.cluster.digest_status import agreement, digest_lines
+from ops.cluster.digest_status import digest_agreement, format_digest_lines
 from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
-from ops.cluster.status_machines import abbreviate_list, connected_processes, connection_warnings, difference_warnings
-from ops.cluster.status_polling import is_expected, label, observe, processes_in, strangers, unreadiness
-from ops.cluster.status_web import observe_web
-from ops.config.directory import read_processes, running_config
+from ops.cluster.status_machines import (
+    abbreviate_list,
+    connected_processes,
+    connection_warnings,
+    settings_mismatch_warnings,
+)
+from ops.cluster.status_polling import (
+    fetch_cluster_status,
+    find_foreign_processes,
+    process_entries,
+    process_label,
+    should_be_running,
+    why_cluster_not_ready,
+)
+from ops.cluster.status_web import fetch_web_statuses
+from ops.config.directory import load_running_config, read_process_ids
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from ops.terminal.options import config_option, configuration, directory_option, where_of
+from ops.terminal.options import config_option, directory_option, format_cluster_flag, load_configuration
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
 from ops.terminal.wrapping import echo
 
@@ -77,27 +89,27 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
       aulario status --dir cluster --wait
       aulario status --dir cluster -o json
     """
-    config = configuration(directory, config_file)
+    config = load_configuration(directory, config_file)
     until_s = time.monotonic() + (wait_s or 0)
     while True:
-        cluster_status = _observe_with_web(config, directory.absolute() if config_file is None else None)
-        unready_reason = wait_s and (unreadiness(cluster_status) or find_fault(cluster_status))
+        cluster_status = _fetch_status_with_web(config, directory.absolute() if config_file is None else None)
+        unready_reason = wait_s and (why_cluster_not_ready(cluster_status) or find_fault(cluster_status))
         if not unready_reason or time.monotonic() >= until_s:
             break
         time.sleep(POLL_S)
-    processes = processes_in(cluster_status)
+    processes = process_entries(cluster_status)
     connected = connected_processes(cluster_status)
     for process in processes:
         if not process["alive"] and "data" in process:
-            process["pid"] = _lock_holder(process)
+            process["pid"] = _lock_holder_pid(process)
     if output == JSON:
-        print_json({**cluster_status, "state_digests": agreement(cluster_status["servers"])})
+        print_json({**cluster_status, "state_digests": digest_agreement(cluster_status["servers"])})
     elif output == CSV:
-        rows = [row for row in _rows(processes, connected) if row["state"] != OFF]
+        rows = [row for row in _csv_rows(processes, connected) if row["state"] != OFF]
         print_rows(rows, (*COLUMNS, VERSION), output)
     else:
         _print_table(cluster_status, processes)
-    _print_warnings(config, cluster_status, processes, where_of(directory, config_file))
+    _print_warnings(config, cluster_status, processes, format_cluster_flag(directory, config_file))
     if not any(process["alive"] for process in processes if process.get("kind") != "web"):
         location = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {location} answers", UNREACHABLE)
@@ -105,11 +117,13 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         raise CommandExit(f"not ready within {wait_s} s: {unready_reason}", UNREACHABLE)
 
 
-def _observe_with_web(config: ClusterConfig, directory: Path | None) -> dict[str, Any]:
-    was_started = directory is not None and "web" in read_processes(directory) and running_config(directory) is not None
+def _fetch_status_with_web(config: ClusterConfig, directory: Path | None) -> dict[str, Any]:
+    was_started = (
+        directory is not None and "web" in read_process_ids(directory) and load_running_config(directory) is not None
+    )
     with ThreadPoolExecutor(1) as pool:  # so that a lost machine costs only one timeout
-        web_interfaces = pool.submit(observe_web, config, was_started=was_started)
-        return {**observe(config), "web_interfaces": web_interfaces.result()}
+        web_interfaces = pool.submit(fetch_web_statuses, config, was_started=was_started)
+        return {**fetch_cluster_status(config), "web_interfaces": web_interfaces.result()}
 
 
 def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
@@ -123,7 +137,7 @@ def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, An
         title += f", version {versions.pop()}"
     echo(title)
     print_table(_table_rows(processes, connected_processes(cluster_status)), columns)
-    for line in digest_lines(cluster_status["servers"]):
+    for line in format_digest_lines(cluster_status["servers"]):
         echo(line)
 
 
@@ -131,7 +145,7 @@ def _print_warnings(
     config: ClusterConfig, cluster_status: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
 ) -> None:
     """Print problems and their remedies to stderr. `cluster_option` selects this cluster in suggested commands."""
-    for name, identity, url in strangers(cluster_status):
+    for name, identity, url in find_foreign_processes(cluster_status):
         echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
     disallowed = _disallowed_keys(config, processes)
     for name, key in disallowed.items():
@@ -139,8 +153,8 @@ def _print_warnings(
         echo(f"{name}'s key is not allowed here: {command}", err=True)
     for warning in (
         *commit_warnings(cluster_status, cluster_option),
-        *_warnings(cluster_status, disallowed),
-        *difference_warnings(config, cluster_status, cluster_option),
+        *_server_warnings(cluster_status, disallowed),
+        *settings_mismatch_warnings(config, cluster_status, cluster_option),
         *connection_warnings(config, cluster_status, cluster_option),
         *single_copy_warnings(cluster_status, cluster_option),
         *clock_warnings(cluster_status),
@@ -150,12 +164,12 @@ def _print_warnings(
 
 def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
-    keys = {label(process): process["key"] for process in processes if process["key"]}
+    keys = {process_label(process): process["key"] for process in processes if process["key"]}
     allow_list = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
     return {name: key for name, key in keys.items() if key not in allow_list}
 
 
-def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
+def _server_warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
     """Yield messages about running servers that are waiting, differ in state, or do not answer a faculty.
 
     Dead servers are omitted because the table shows them. Servers in `disallowed` are not reported as unreachable,
@@ -166,8 +180,8 @@ def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> 
     if not cluster_status.get("witness", {}).get("bootstrap"):
         for process in (*live_servers, *cluster_status["web_interfaces"]):
             if process["waits_for"]:
-                yield f"{label(process)} waits: {process['waits_for']}"
-    if agreement(live_servers)["agree"] is False:
+                yield f"{process_label(process)} waits: {process['waits_for']}"
+    if digest_agreement(live_servers)["agree"] is False:
         yield (
             "the servers computed different states from the same log: fix the application, "
             "then restart each server in turn after deleting its snapshots"
@@ -176,13 +190,13 @@ def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> 
         faculties_by_endpoints: dict[str, list[str]] = {}
         for faculty in cluster_status["faculties"]:
             silent = (faculty["unreached"] or {}).get(server["name"])
-            if silent and label(server) not in disallowed:
-                faculties_by_endpoints.setdefault(" and ".join(silent), []).append(label(faculty))
+            if silent and process_label(server) not in disallowed:
+                faculties_by_endpoints.setdefault(" and ".join(silent), []).append(process_label(faculty))
         for endpoints, faculties in faculties_by_endpoints.items():
-            yield f"{label(server)} does not answer {abbreviate_list(faculties)} at {endpoints}"
+            yield f"{process_label(server)} does not answer {abbreviate_list(faculties)} at {endpoints}"
 
 
-def _lock_holder(process: dict[str, Any]) -> int | None:
+def _lock_holder_pid(process: dict[str, Any]) -> int | None:
     """Return the id of the local process that has locked the data directory, if this user can see it.
 
     Other commands that take the lock, such as log verification, are ignored.
@@ -190,24 +204,24 @@ def _lock_holder(process: dict[str, Any]) -> int | None:
     pid = lock_holder_pid(Path(process["data"]))
     with suppress(OSError):
         arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
-        name = label(process)
+        name = process_label(process)
         return pid if name in arguments or {*name.split("-", 1)} <= {*arguments} else None
     return None
 
 
-def _state(process: Mapping[str, Any], connected: Container[str]) -> str:
+def _process_state(process: Mapping[str, Any], connected: Container[str]) -> str:
     if process["alive"]:
         return "up"
     if process["foreign"] is not None:
         return "foreign"
-    if process["pid"] is not None or label(process) in connected:
+    if process["pid"] is not None or process_label(process) in connected:
         return "silent"
-    if is_expected(process):
+    if should_be_running(process):
         return "dead"
     return "standby" if process.get("standby") else OFF
 
 
-def _role(process: Mapping[str, Any]) -> str | None:
+def _role_csv_field(process: Mapping[str, Any]) -> str | None:
     """Return the CSV field `role`, which for a witness or faculty includes its primary."""
     for key, words in (("role", ""), ("primary", "names "), ("follows", "follows ")):
         if process.get(key):
@@ -216,16 +230,16 @@ def _role(process: Mapping[str, Any]) -> str | None:
 
 
 def _table_rows(processes: list[dict[str, Any]], connected: Container[str] = ()) -> Iterator[Mapping[str, Any]]:
-    for process, row in zip(processes, _rows(processes, connected), strict=True):
+    for process, row in zip(processes, _csv_rows(processes, connected), strict=True):
         yield {**row, "role": process.get("role"), "primary": process.get("primary") or process.get("follows")}
 
 
-def _rows(processes: list[dict[str, Any]], connected: Container[str]) -> Iterator[Mapping[str, Any]]:
+def _csv_rows(processes: list[dict[str, Any]], connected: Container[str]) -> Iterator[Mapping[str, Any]]:
     for process in processes:
         yield {
             **process,
-            "process": label(process),
-            "state": _state(process, connected),
-            "role": _role(process),
+            "process": process_label(process),
+            "state": _process_state(process, connected),
+            "role": _role_csv_field(process),
             "endpoint": process.get("requests") or process.get("endpoint"),
         }

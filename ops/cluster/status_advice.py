@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ops.cluster.status_polling import label
+from ops.cluster.status_polling import process_label
 
 SKEW_S_MAX: Final = 5
 """The largest difference between log time and a clock that is not reported. The alert ClockSkew uses the same value."""
@@ -25,7 +25,7 @@ def commit_warnings(cluster_status: Mapping[str, Any], cluster_option: str) -> I
 
     primary = _find_primary(cluster_status)
     if primary is not None and (backups := _blocking_backups(cluster_status, primary)):
-        yield f"cannot commit: {label(primary)} needs either {' and '.join(backups)} or the witness"
+        yield f"cannot commit: {process_label(primary)} needs either {' and '.join(backups)} or the witness"
     elif primary is None and witness and witness["in_sync"] and _have_new_disks(servers, witness):
         yield "cannot commit: every server that was in sync has a new data directory, so none has the log"
         yield "  put an original directory back, or create a new cluster from a backup with `aulario restore`"
@@ -39,10 +39,10 @@ def find_fault(cluster_status: Mapping[str, Any]) -> str | None:
         return "the witness has no register"
     primary = _find_primary(cluster_status)
     if primary is not None and _blocking_backups(cluster_status, primary):
-        return f"{label(primary)} cannot commit"
+        return f"{process_label(primary)} cannot commit"
     for interface in cluster_status["web_interfaces"]:
         if interface["expected"] and interface["waits_for"]:
-            return f"{label(interface)}: {interface['waits_for']}"
+            return f"{process_label(interface)}: {interface['waits_for']}"
     return None
 
 
@@ -62,11 +62,11 @@ def _blocking_backups(cluster_status: Mapping[str, Any], primary: Mapping[str, A
     backups = []
     for server in cluster_status["servers"]:
         # A backup fetches and acknowledges over its own connections to the primary.
-        is_cut_off = label(primary) in (server["unreachable"] or {})
-        is_down = label(server) in unreachable and not server["alive"]
+        is_cut_off = process_label(primary) in (server["unreachable"] or {})
+        is_down = process_label(server) in unreachable and not server["alive"]
         has_new_disk = server["ready"] is False
         if server is not primary and server["name"] in primary["in_sync"] and (is_cut_off or is_down or has_new_disk):
-            backups.append(label(server))
+            backups.append(process_label(server))
     return backups
 
 
@@ -83,18 +83,18 @@ def single_copy_warnings(cluster_status: Mapping[str, Any], cluster_option: str)
     if primary is None or "engine" in cluster_status or len(primary["in_sync"]) > 1 or len(servers) == 1:
         return
     yield (
-        f"only one copy: new events are stored on {label(primary)} alone, and no other server can take over; "
+        f"only one copy: new events are stored on {process_label(primary)} alone, and no other server can take over; "
         "do not stop, restart or rebuild it until another server is in sync"
     )
     for server in servers:
         if server is primary:
             continue
         if server["alive"]:
-            yield f"  {label(server)} is running but not in sync; if it does not catch up, check its log and network"
+            yield f"  {process_label(server)} is running but not in sync; if it does not catch up, check its log and network"
         elif server["pid"] is not None:
-            yield f"  {label(server)} is not responding; resume or restart process {server['pid']}"
+            yield f"  {process_label(server)} is not responding; resume or restart process {server['pid']}"
         else:
-            yield f"  start {label(server)} on its machine: aulario server {server['name']} {cluster_option}"
+            yield f"  start {process_label(server)} on its machine: aulario server {server['name']} {cluster_option}"
 
 
 def clock_warnings(cluster_status: Mapping[str, Any]) -> Iterator[str]:
@@ -103,6 +103,6 @@ def clock_warnings(cluster_status: Mapping[str, Any]) -> Iterator[str]:
     for server in skewed:
         skew_s = server["clock_skew_s"]
         direction = "ahead of" if skew_s > 0 else "behind"
-        yield f"clock skew: log time is {abs(skew_s):.0f} s {direction} the clock of {label(server)}"
+        yield f"clock skew: log time is {abs(skew_s):.0f} s {direction} the clock of {process_label(server)}"
     if skewed:
         yield "  synchronize the clocks of all servers; the primary then corrects log time gradually"

@@ -8,13 +8,15 @@ from typing import Any
 from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
-from ops.cluster.status_polling import Plain, is_expected, label, processes_in
-from ops.config.machines import Machine, machines_of
+from ops.cluster.status_polling import Plain, process_entries, process_label, should_be_running
+from ops.config.machines import Machine, list_machines
 
 
-def difference_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any], cluster_option: str) -> Iterator[str]:
+def settings_mismatch_warnings(
+    config: ClusterConfig, cluster_status: Mapping[str, Any], cluster_option: str
+) -> Iterator[str]:
     """Yield a warning and the remedy for the processes whose settings or allowed keys differ from the others'."""
-    processes = processes_in(cluster_status)
+    processes = process_entries(cluster_status)
     local_settings = server_digests(config) | web_digests(config)
     settings_by_place = _find_outliers(config, processes, "configuration_digests", local_settings)
     for place, settings in settings_by_place.items():
@@ -41,7 +43,7 @@ def _find_outliers(
     reporters: dict[str, dict[str, list[str]]] = {}
     for process in processes:
         for name, digest in (process[field] or {}).items():  # earlier releases report none
-            reporters.setdefault(name, {}).setdefault(digest, []).append(label(process))
+            reporters.setdefault(name, {}).setdefault(digest, []).append(process_label(process))
 
     outliers: dict[str, list[str]] = {}
     for name, labels_by_digest in reporters.items():
@@ -52,42 +54,42 @@ def _find_outliers(
         majority = max(votes, key=votes.__getitem__)
         for digest, labels in labels_by_digest.items():
             if digest != majority:
-                outliers.setdefault(_describe_place(labels, machine_of), []).append(name)
+                outliers.setdefault(_describe_machines(labels, machine_of), []).append(name)
     return outliers
 
 
 def connection_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any], cluster_option: str) -> Iterator[str]:
     """Yield a warning and the remedy for each port that a server or this machine cannot reach."""
-    processes = processes_in(cluster_status)
-    running = {label(process) for process in processes if process["alive"]}
+    processes = process_entries(cluster_status)
+    running = {process_label(process) for process in processes if process["alive"]}
     is_blocked = False
     for server in cluster_status["servers"]:
         for peer, endpoints in (server["unreachable"] or {}).items():
             if peer in running:
                 is_blocked = True
-                yield f"{label(server)} cannot connect to {peer} at {', '.join(endpoints)}"
+                yield f"{process_label(server)} cannot connect to {peer} at {', '.join(endpoints)}"
     if is_blocked:
         yield "  open these ports in the firewall, and check that both machines allow each other's keys"
 
-    machines = machines_of(config)
+    machines = list_machines(config)
     if len(machines) == 1:
         for interface in cluster_status["web_interfaces"]:
             if interface["expected"] and not interface["alive"]:
-                yield f"{label(interface)} is down, so pages and the API are unavailable: aulario web {cluster_option}"
+                yield f"{process_label(interface)} is down, so pages and the API are unavailable: aulario web {cluster_option}"
         return  # the table shows which other processes are down
     machine_of = _machines_by_process(config)
     connected = connected_processes(cluster_status)
     missing: dict[str, list[Plain]] = {}
     for process in processes:
-        if not process["alive"] and is_expected(process) and process["foreign"] is None:
-            missing.setdefault(machine_of[label(process)].name, []).append(process)
+        if not process["alive"] and should_be_running(process) and process["foreign"] is None:
+            missing.setdefault(machine_of[process_label(process)].name, []).append(process)
     stopped_machines = []
     for machine in machines:
         if machine.name not in missing:
             continue
-        labels = [label(process) for process in missing[machine.name]]
+        labels = [process_label(process) for process in missing[machine.name]]
         urls = [process["http"] for process in missing[machine.name]]
-        yield f"no answer from {_describe_place(labels, machine_of)} at {abbreviate_list(urls)}"
+        yield f"no answer from {_describe_machines(labels, machine_of)} at {abbreviate_list(urls)}"
         if connected.intersection(labels):
             yield "  a server is connected to it, so open its HTTP ports to this machine, or resume it if it is paused"
             continue
@@ -138,7 +140,7 @@ def _needs_restore(lost_machines: Sequence[Machine], cluster_status: Mapping[str
 
 
 def _machines_by_process(config: ClusterConfig) -> dict[str, Machine]:
-    machines = machines_of(config)
+    machines = list_machines(config)
     machine_of = {part.name: machines[0] for part in config.parts}
     for machine in machines:
         web_names = [f"web-{server.name}" for server in machine.servers]
@@ -146,7 +148,7 @@ def _machines_by_process(config: ClusterConfig) -> dict[str, Machine]:
     return machine_of
 
 
-def _describe_place(labels: Sequence[str], machine_of: Mapping[str, Machine]) -> str:
+def _describe_machines(labels: Sequence[str], machine_of: Mapping[str, Machine]) -> str:
     """Return a text such as `machine b (server-b, web-b)`, or only the processes if the cluster has one machine."""
     if len({machine.name for machine in machine_of.values()}) == 1:
         return abbreviate_list(labels)

@@ -28,13 +28,13 @@ def fetch_status(url: str) -> Plain | None:
     """Return the `/status` of one process, or None if it does not respond within a second."""
     try:  # importing http.client would take longer than all the requests together
         with create_connection(http_address(url), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
-            connection.sendall(status_request(url))
+            connection.sendall(build_status_request(url))
             return parse_status(answer.read(STATUS_BYTES_MAX))
     except (OSError, ValueError):
         return None
 
 
-def status_request(url: str) -> bytes:
+def build_status_request(url: str) -> bytes:
     return f"GET /status HTTP/1.0\r\nHost: {urlsplit(url).netloc}\r\n\r\n".encode()
 
 
@@ -47,7 +47,7 @@ def parse_status(response: bytes) -> Plain | None:
     return status if isinstance(status, dict) else None
 
 
-def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[str, str]:
+def urls_by_process_name(config: ClusterConfig, *, with_standby: bool = False) -> dict[str, str]:
     """Return each process's HTTP URL by name, servers first. A chat's standby services run only after a failure."""
     names = {f"server-{server.name}": server.http for server in config.servers}
     if config.engine is None:
@@ -56,25 +56,25 @@ def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[
     return names | {part.name: part.http for part in config.parts if with_standby or not part.standby}
 
 
-def observe(config: ClusterConfig) -> Plain:
+def fetch_cluster_status(config: ClusterConfig) -> Plain:
     """Query all processes concurrently and return the cluster status."""
-    return assemble(config, fetch_statuses(config))
+    return build_cluster_status(config, fetch_statuses(config))
 
 
 def fetch_statuses(config: ClusterConfig) -> dict[str, Plain | None]:
     """Query all processes concurrently and return each one's `/status` by process name."""
-    names = process_names(config, with_standby=True)
+    names = urls_by_process_name(config, with_standby=True)
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
         return dict(zip(names, pool.map(fetch_status, names.values()), strict=True))
 
 
-def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plain:
+def build_cluster_status(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plain:
     """Build the cluster status from each process's `/status`, keyed by process name.
 
     A response from a different process or cluster than configured for that port is reported as `foreign`.
     """
 
-    def state(process: str, keys: tuple[str, ...], **identity: object) -> Plain:
+    def process_state(process: str, keys: tuple[str, ...], **identity: object) -> Plain:
         answer = answers[process]
         foreign = None
         if answer is not None and not ({"cluster_id": config.cluster_id} | identity).items() <= answer.items():
@@ -87,7 +87,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
         "servers": [
             {
                 "name": server.name,
-                **state(f"server-{server.name}", _SERVER_KEYS, kind="server", name=server.name),
+                **process_state(f"server-{server.name}", _SERVER_KEYS, kind="server", name=server.name),
                 "requests": server.requests,
                 "heartbeats": server.heartbeats,
                 "data": str(server.data),
@@ -96,7 +96,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             for server in config.servers
         ],
         **({"witness": {
-            **state("witness", _WITNESS_KEYS, kind="witness"),
+            **process_state("witness", _WITNESS_KEYS, kind="witness"),
             "data": str(config.witness.data),
             "endpoint": config.witness.endpoint,
             "http": config.witness.http,
@@ -107,7 +107,7 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             {
                 "id": faculty.id,
                 "name": faculty.name,
-                **state(f"faculty-{faculty.id}", _FACULTY_KEYS, kind="faculty", id=faculty.id),
+                **process_state(f"faculty-{faculty.id}", _FACULTY_KEYS, kind="faculty", id=faculty.id),
                 "pattern": faculty.pattern,
                 "data": str(faculty.data),
                 "endpoint": faculty.endpoint,
@@ -115,24 +115,24 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
             }
             for faculty in config.faculties
         ],
-        **({"parts": _parts([_part(part, state(part.name, ("pid",), kind="part", name=part.name))
+        **({"parts": _chat_service_entries([_chat_service_entry(part, process_state(part.name, ("pid",), kind="part", name=part.name))
                              for part in config.parts])} if config.parts else {}),
     }  # fmt: skip
 
 
-def processes_in(cluster_status: Mapping[str, Any]) -> list[Plain]:
+def process_entries(cluster_status: Mapping[str, Any]) -> list[Plain]:
     """Return the entries of all processes in a cluster status."""
     witness = [cluster_status["witness"]] if "witness" in cluster_status else []
     others = [*cluster_status.get("parts", ()), *cluster_status.get("web_interfaces", ())]
     return [*cluster_status["servers"], *witness, *cluster_status["faculties"], *others]
 
 
-def is_expected(process: Mapping[str, Any]) -> bool:
+def should_be_running(process: Mapping[str, Any]) -> bool:
     """Return whether a process should be running. A standby service or an optional web interface need not."""
     return not process.get("standby") and process.get("expected", True)
 
 
-def _parts(parts: list[Plain]) -> list[Plain]:
+def _chat_service_entries(parts: list[Plain]) -> list[Plain]:
     """Return the status entries of a chat's services, marking a stopped one as standby if its standby took over."""
     replaced_parts = {part["part"].partition("-")[0] for part in parts if part["standby"] and part["alive"]}
     return [
@@ -141,7 +141,7 @@ def _parts(parts: list[Plain]) -> list[Plain]:
     ]
 
 
-def _part(part: ServiceConfig, state: Plain) -> Plain:
+def _chat_service_entry(part: ServiceConfig, state: Plain) -> Plain:
     fields = {"part": part.name, "standby": part.standby, **state}
     return {**fields, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
 
@@ -166,39 +166,45 @@ _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 
-def not_ours(cluster_status: Plain, pids: Mapping[str, int]) -> str | None:
+def describe_pid_mismatches(cluster_status: Plain, pids: Mapping[str, int]) -> str | None:
     """Return a message that names the processes whose PID differs from `pids`, or None if all match.
 
     This detects a cluster started from a copy of the directory, which has the same names and ports.
     """
-    processes = processes_in(cluster_status)
-    replacements = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(label(entry)))
+    processes = process_entries(cluster_status)
+    replacements = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(process_label(entry)))
     messages = (
-        f"{label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}" for entry in replacements
+        f"{process_label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}"
+        for entry in replacements
     )
     return "; ".join(messages) or None
 
 
-def unreadiness(cluster_status: Plain) -> str | None:
+def why_cluster_not_ready(cluster_status: Plain) -> str | None:
     """Return why the cluster is not ready, or None if it is.
 
     A cluster is ready when one server is primary, all servers are in sync, and the faculties send to the primary.
     """
-    processes = processes_in(cluster_status)
-    conflicts = strangers(cluster_status)
+    processes = process_entries(cluster_status)
+    conflicts = find_foreign_processes(cluster_status)
     if conflicts:
         return "; ".join(f"{name}'s port is in use by {other}" for name, other, _ in conflicts)
-    unresponsive_processes = [label(process) for process in processes if not process["alive"] and is_expected(process)]
+    unresponsive_processes = [
+        process_label(process) for process in processes if not process["alive"] and should_be_running(process)
+    ]
     if unresponsive_processes:
         return f"no answer from {', '.join(unresponsive_processes)}"
     active_servers = [server for server in cluster_status["servers"] if server["active"]]
     if len(active_servers) != 1:
         reasons = [
-            f"{label(server)}: {server['waits_for']}" for server in cluster_status["servers"] if server["waits_for"]
+            f"{process_label(server)}: {server['waits_for']}"
+            for server in cluster_status["servers"]
+            if server["waits_for"]
         ]
         return "; ".join([f"{len(active_servers)} active servers", *reasons])
     missing_servers = sorted(
-        {server["name"] for server in cluster_status["servers"]} - in_sync(cluster_status, active_servers[0])
+        {server["name"] for server in cluster_status["servers"]}
+        - in_sync_server_names(cluster_status, active_servers[0])
     )
     if missing_servers:
         return f"not in sync: {', '.join(missing_servers)}"
@@ -206,7 +212,9 @@ def unreadiness(cluster_status: Plain) -> str | None:
     if candidates := [server["name"] for server in cluster_status["servers"] if server["state"] in _TAKING_OVER]:
         return f"trying to take over: {', '.join(candidates)}"
     misdirected_faculties = [
-        label(faculty) for faculty in cluster_status["faculties"] if faculty["follows"] != active_servers[0]["name"]
+        process_label(faculty)
+        for faculty in cluster_status["faculties"]
+        if faculty["follows"] != active_servers[0]["name"]
     ]
     return (
         f"do not follow {active_servers[0]['name']} yet: {', '.join(misdirected_faculties)}"
@@ -215,7 +223,7 @@ def unreadiness(cluster_status: Plain) -> str | None:
     )
 
 
-def in_sync(cluster_status: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
+def in_sync_server_names(cluster_status: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
     """Return the names of the servers that are up to date and could be primary now.
 
     Normally the primary reports them. If JetStream stores the log, each server reports its own readiness.
@@ -225,13 +233,15 @@ def in_sync(cluster_status: Mapping[str, Any], leader: Mapping[str, Any]) -> set
     return set(leader["in_sync"])
 
 
-def strangers(cluster_status: Plain) -> list[tuple[str, str, str]]:
+def find_foreign_processes(cluster_status: Plain) -> list[tuple[str, str, str]]:
     """Return (name, other process, URL) for each cluster process at whose address a different process responds."""
-    processes = processes_in(cluster_status)
-    return [(label(entry), entry["foreign"], entry["http"]) for entry in processes if entry["foreign"] is not None]
+    processes = process_entries(cluster_status)
+    return [
+        (process_label(entry), entry["foreign"], entry["http"]) for entry in processes if entry["foreign"] is not None
+    ]
 
 
-def label(process: Mapping[str, Any]) -> str:
+def process_label(process: Mapping[str, Any]) -> str:
     """Return the name of a process as used in messages and file names."""
     if "part" in process:
         return str(process["part"])

@@ -17,18 +17,18 @@ _FIELDS: Final = (
 )
 
 
-def observe_web(config: ClusterConfig, *, was_started: bool, extra_fields: Sequence[str] = ()) -> list[Plain]:
+def fetch_web_statuses(config: ClusterConfig, *, was_started: bool, extra_fields: Sequence[str] = ()) -> list[Plain]:
     """Query the web interfaces concurrently and return their entries for the cluster status.
 
     An entry is `expected` if the configuration requires the interface, or if it is on this machine and `was_started` by
     the running `aulario up`. A cluster may run without the others.
     """
-    observe = partial(_observe_interface, config, was_started, (*_FIELDS, *extra_fields))
+    observe = partial(_fetch_interface_status, config, was_started, (*_FIELDS, *extra_fields))
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
         return list(pool.map(observe, web_interfaces(config)))
 
 
-def _observe_interface(
+def _fetch_interface_status(
     config: ClusterConfig, was_started: bool, fields: Sequence[str], interface: WebInterfaceConfig
 ) -> Plain:
     is_local = config.server(interface.name).data.exists()

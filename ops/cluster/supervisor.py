@@ -1,7 +1,7 @@
 """Start, monitor, restart and stop the processes of a cluster on this host.
 
-Each child has its own process group and exits when its parent dies. The supervisor's owner must call `turn` and
-`restart` regularly; neither blocks.
+Each child has its own process group and exits when its parent dies. The supervisor's owner must call `poll_exited` and
+`restart_due_processes` regularly; neither blocks.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import IO, NamedTuple
 import ops
 from nodes.config.today import NOW_VARIABLE
 from nodes.process.logs import READING
-from ops.cluster.forked_process import can_be_copied, run_as
+from ops.cluster.forked_process import is_safe_to_fork, run_cli_in_forked_child
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
 
 RESTART_AFTER_S = 1.0
@@ -59,12 +59,12 @@ Surround = Callable[[str], LaunchOptions]
 """Returns the launch options for a process name."""
 
 
-def plainly(_process: str) -> LaunchOptions:
+def default_launch_options(_process: str) -> LaunchOptions:
     """Return the default launch options for any process."""
     return PLAIN
 
 
-def _never(_process: str) -> bool:
+def _tolerate_no_exit(_process: str) -> bool:
     return False
 
 
@@ -94,15 +94,15 @@ class Supervisor:
         self,
         log_directory: Path,
         on_change: Callable[[Mapping[str, int]], None],
-        surroundings: Surround = plainly,
+        surroundings: Surround = default_launch_options,
     ) -> None:
         log_directory.mkdir(parents=True, exist_ok=True)
         self._log_directory = log_directory
-        self._on_change = on_change
-        self._surroundings = surroundings
+        self._on_pids_changed = on_change
+        self._launch_options_for = surroundings
         self._children: dict[str, _SupervisedProcess] = {}
-        self._members: dict[str, Sequence[str]] = {}
-        self._auxiliary: set[str] = set()
+        self._faculties_by_process: dict[str, Sequence[str]] = {}
+        self._auxiliary_names: set[str] = set()
         self._published_pids: Mapping[str, int] = {}
 
     def start(
@@ -112,53 +112,55 @@ class Supervisor:
 
         `members` lists the nodes served by each shared process. `pids` has an entry for each of those nodes.
         """
-        self._members |= members
+        self._faculties_by_process |= members
         for name, arguments in commands.items():
             self._children[name] = self._spawn(name, arguments)
         self._publish_pids()
 
     def pids(self) -> dict[str, int]:
         """Return the process ids by name. A process that has exited keeps its last id."""
-        return {member: child.process.pid for name, child in self._children.items() for member in self.members(name)}
+        return {
+            member: child.process.pid for name, child in self._children.items() for member in self.member_names(name)
+        }
 
-    def members(self, name: str) -> Sequence[str]:
+    def member_names(self, name: str) -> Sequence[str]:
         """Return the names of the faculties that run in the process `name` if it is shared, otherwise just `name`."""
-        return self._members.get(name, (name,))
+        return self._faculties_by_process.get(name, (name,))
 
     def command_line(self, name: str) -> str:
         """Return the shell command that starts a process by hand."""
         return shlex.join(["aulario", *self._children[name].arguments])
 
-    def drop(self, name: str) -> None:
+    def stop_tracking(self, name: str) -> None:
         """Stop tracking a process that has exited."""
         del self._children[name]
-        self._members.pop(name, None)
+        self._faculties_by_process.pop(name, None)
 
-    def start_beside(self, name: str, arguments: Sequence[str]) -> None:
+    def start_auxiliary(self, name: str, arguments: Sequence[str]) -> None:
         """Start an auxiliary process, such as the web server, which is ignored when checking if the cluster exited."""
-        self._auxiliary.add(name)
+        self._auxiliary_names.add(name)
         self.start({name: arguments})
 
-    def runs(self, name: str) -> bool:
-        """Return whether a process is running right now, even if its exit has not been reported by `turn` yet."""
+    def is_process_running(self, name: str) -> bool:
+        """Return whether a process is running right now, even if its exit has not been reported by `poll_exited` yet."""
         return self._children[name].process.poll() is None
 
-    def is_over(self, *, restarts: bool) -> bool:
+    def have_all_exited(self, *, restarts: bool) -> bool:
         """Return whether all cluster processes have exited and none will be restarted."""
-        cluster = [child for child in self._children.values() if child.name not in self._auxiliary]
+        cluster = [child for child in self._children.values() if child.name not in self._auxiliary_names]
         return all(child.ended_s is not None and (child.is_fatal or not restarts) for child in cluster)
 
-    def turn(self) -> list[str]:
+    def poll_exited(self) -> list[str]:
         """Return the names of the processes that have exited since the last call."""
         exited = []
         for child in self._children.values():
             if child.ended_s is None and child.process.poll() is not None:
                 child.ended_s = time.monotonic()
-                child.pause_s = pause_after(child.pause_s, child.ended_s - child.started_s)
+                child.pause_s = next_restart_delay_s(child.pause_s, child.ended_s - child.started_s)
                 exited.append(child.name)
         return exited
 
-    def restart(self) -> list[str]:
+    def restart_due_processes(self) -> list[str]:
         """Restart each exited process whose delay has elapsed, unless its exit status is in `NOT_RESTARTED`.
 
         Return an error message for each attempt that failed, for example because a disk is full. The next call retries
@@ -179,12 +181,12 @@ class Supervisor:
                 errors.append(f"could not write the process list: {error}")
         return errors
 
-    def restarts_in_s(self, name: str) -> float | None:
+    def restart_delay_s(self, name: str) -> float | None:
         """Return the restart delay of an exited process, or None if it will not be restarted."""
         child = self._children[name]
         return None if child.is_fatal else child.pause_s
 
-    def revive(self, name: str) -> None:
+    def restart_killed(self, name: str) -> None:
         """Wait for a killed process to exit, then restart it."""
         child = self._children[name]
         child.process.wait(STOP_WITHIN_S)
@@ -196,9 +198,9 @@ class Supervisor:
         child = self._children[name]
         _signal_all([child.process], signal.SIGKILL)
         child.process.wait()
-        self.drop(name)
+        self.stop_tracking(name)
 
-    def renew(self, name: str) -> int:
+    def restart_gracefully(self, name: str) -> int:
         """Restart a process with SIGTERM and return its exit status. Raise `CommandExit` if it does not exit."""
         child = self._children[name]
         child.process.terminate()
@@ -210,18 +212,21 @@ class Supervisor:
         self._publish_pids()
         return code
 
-    def failure(self, name: str) -> CommandExit:
+    def exit_error(self, name: str) -> CommandExit:
         """Return an exception with the error message and exit status of a process that has exited."""
         child = self._children[name]
         code = child.process.returncode
-        message = self._last_error(child)
+        message = self._last_logged_error(child)
         if code < 0:
             return CommandExit(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
         exit_status = code if OK < code <= INTEGRITY else UNREACHABLE
         return CommandExit(f"{name}: {message or f'exited with status {code}'}", exit_status)
 
     def await_ready(
-        self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _never
+        self,
+        unreadiness: Callable[[], str | None],
+        time_limit_s: float,
+        may_end: Callable[[str], bool] = _tolerate_no_exit,
     ) -> None:
         """Wait until the cluster is ready, that is, until the callback `unreadiness` returns no reason to wait.
 
@@ -231,9 +236,9 @@ class Supervisor:
         deadline_s = time.monotonic() + time_limit_s
         while True:
             reason = unreadiness()
-            for name in (exited := self.turn()):
+            for name in (exited := self.poll_exited()):
                 if not may_end(name):
-                    raise self.failure(name)
+                    raise self.exit_error(name)
             if reason is None and not exited:
                 return
             if any(self._has_progressed(child) for child in self._children.values()):
@@ -250,23 +255,23 @@ class Supervisor:
         running_processes = [child.process for child in self._children.values() if child.process.poll() is None]
         for number in (signal.SIGINT, signal.SIGCONT):
             _signal_all(running_processes, number)
-        _reap_all(running_processes)
+        _wait_for_all_to_exit(running_processes)
         _signal_all(running_processes, signal.SIGKILL)
-        _reap_all(running_processes)
+        _wait_for_all_to_exit(running_processes)
 
     def _log_path(self, name: str) -> Path:
         return self._log_directory / f"{name}.log"
 
     def _publish_pids(self) -> None:
         pids = self.pids()
-        self._on_change(pids)
+        self._on_pids_changed(pids)
         self._published_pids = pids
 
     def _spawn(self, name: str, arguments: Sequence[str], pause_s: float = 0.0) -> _SupervisedProcess:
         with self._log_path(name).open("ab") as log:
             is_restart = name in self._children  # a new version may have been installed since the first start
             full_arguments = [*arguments, "--parent", str(os.getpid())]
-            process = spawn(full_arguments, log, self._surroundings(name), afresh=is_restart)
+            process = spawn_aulario(full_arguments, log, self._launch_options_for(name), afresh=is_restart)
             return _SupervisedProcess(name, arguments, process, log.tell(), time.monotonic(), pause_s)
 
     def _has_progressed(self, child: _SupervisedProcess) -> bool:
@@ -280,7 +285,7 @@ class Supervisor:
             return False  # the log file was removed or is unreadable
         return READING.encode() in output[: output.rfind(b"\n") + 1]
 
-    def _last_error(self, child: _SupervisedProcess) -> str | None:
+    def _last_logged_error(self, child: _SupervisedProcess) -> str | None:
         path = self._log_path(child.name)
         try:
             with path.open("rb") as log:
@@ -292,7 +297,7 @@ class Supervisor:
         return errors[-1] if errors else None
 
 
-def pause_after(pause_s: float, lived_s: float) -> float:
+def next_restart_delay_s(pause_s: float, lived_s: float) -> float:
     """Return the next restart delay for a process that ran for `lived_s` after a delay of `pause_s`.
 
     The delay doubles with each restart, up to `RESTART_AFTER_MAX_S`, and is reset after a sufficiently long run.
@@ -302,7 +307,7 @@ def pause_after(pause_s: float, lived_s: float) -> float:
     return min(max(RESTART_AFTER_S, 2 * pause_s), RESTART_AFTER_MAX_S)
 
 
-def spawn(
+def spawn_aulario(
     arguments: Sequence[str], log: IO[bytes], surroundings: LaunchOptions = PLAIN, *, afresh: bool = False
 ) -> subprocess.Popen[bytes]:
     """Start `aulario` with `arguments` in a new process group, with its output redirected to `log`.
@@ -316,7 +321,7 @@ def spawn(
     environ["PYTHONPATH"] = os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])
     environ |= surroundings.environ
     command = [*surroundings.prefix, sys.executable, "-P", "-m", "ops.cli", *arguments]
-    fork_only = not (afresh or surroundings.prefix or surroundings.environ) and can_be_copied()
+    fork_only = not (afresh or surroundings.prefix or surroundings.environ) and is_safe_to_fork()
     return subprocess.Popen(
         command,
         stdin=subprocess.DEVNULL,
@@ -324,12 +329,12 @@ def spawn(
         stderr=log,
         env=environ,
         process_group=0,
-        preexec_fn=partial(run_as, command, arguments, environ) if fork_only else None,
+        preexec_fn=partial(run_cli_in_forked_child, command, arguments, environ) if fork_only else None,
         restore_signals=not fork_only,  # Python ignores SIGPIPE, but an executed program may rely on it
     )
 
 
-def _reap_all(processes: Sequence[subprocess.Popen[bytes]]) -> None:
+def _wait_for_all_to_exit(processes: Sequence[subprocess.Popen[bytes]]) -> None:
     """Wait up to `STOP_WITHIN_S` for the processes to exit.
 
     `Popen.wait` could block forever here: a KeyboardInterrupt inside `Popen.poll` may leave the lock of both held.

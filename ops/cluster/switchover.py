@@ -12,9 +12,9 @@ from typing import Any, Final
 import click
 
 from es.log.directory_lock import lock_holder_pid
-from ops.cluster.status_polling import in_sync, observe
+from ops.cluster.status_polling import fetch_cluster_status, in_sync_server_names
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
-from ops.terminal.options import config_option, configuration, directory_option
+from ops.terminal.options import config_option, directory_option, load_configuration
 
 WITHIN_S: Final = 5.0
 POLL_S: Final = 0.05
@@ -37,9 +37,9 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     Example:
       aulario switchover --dir cluster
     """
-    config = configuration(directory, config_file)
-    cluster_status = observe(config)
-    primary = _primary(cluster_status)
+    config = load_configuration(directory, config_file)
+    cluster_status = fetch_cluster_status(config)
+    primary = _find_primary(cluster_status)
     if primary is None:
         raise CommandExit("the cluster has no primary: see aulario status", UNREACHABLE)
     name = primary["name"]
@@ -47,14 +47,14 @@ def switchover(directory: Path, config_file: Path | None) -> None:
         raise CommandExit(
             "the witness is not responding: start it, since no server can take over without it", UNREACHABLE
         )
-    if len(in_sync(cluster_status, primary)) < 2:
+    if len(in_sync_server_names(cluster_status, primary)) < 2:
         raise CommandExit(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
     pid = lock_holder_pid(config.server(name).data)
     if pid is None:
         raise CommandExit(
             f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED
         )
-    if not _has_handler(pid, signal.SIGUSR1):
+    if not _has_signal_handler(pid, signal.SIGUSR1):
         raise CommandExit(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
     ask_s = time.monotonic()
     deadline_s = ask_s + WITHIN_S
@@ -62,7 +62,7 @@ def switchover(directory: Path, config_file: Path | None) -> None:
         if now_s >= ask_s:
             os.kill(pid, signal.SIGUSR1)
             ask_s += AGAIN_S
-        successor = _primary(observe(config))
+        successor = _find_primary(fetch_cluster_status(config))
         if successor is not None and successor["name"] != name:
             click.echo(f"server {successor['name']} is now the primary, in epoch {successor['epoch']}")
             return
@@ -70,11 +70,11 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     raise CommandExit(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
 
 
-def _primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:
+def _find_primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:
     return next((server for server in cluster_status["servers"] if server["alive"] and server["active"]), None)
 
 
-def _has_handler(pid: int, number: signal.Signals) -> bool:
+def _has_signal_handler(pid: int, number: signal.Signals) -> bool:
     """Return whether a process has a handler for a signal. Without one, the signal would kill it."""
     caught = re.search(r"^SigCgt:\s*(\w+)$", Path(f"/proc/{pid}/status").read_text(), re.MULTILINE)
     return caught is not None and bool(int(caught[1], 16) >> (number - 1) & 1)

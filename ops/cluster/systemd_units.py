@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.config.directory import write_whole
+from ops.config.directory import write_file_atomically
 
 SERVICE: Final = """\
 [Unit]
@@ -69,40 +69,42 @@ def write_units(config: ClusterConfig, directory: Path) -> list[Path]:
     """Write the units for this machine's processes to `directory`/systemd, and return their paths."""
     (directory / "systemd").mkdir(exist_ok=True)
     paths = []
-    for unit in units(config, directory):
+    for unit in build_units(config, directory):
         path = directory / "systemd" / unit.name
-        write_whole(path, unit.text)
+        write_file_atomically(path, unit.text)
         paths.append(path)
     return paths
 
 
-def units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:
+def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:
     """Yield the units for the processes whose data is on this machine. They run as the owner of `directory`."""
     user = directory.owner()
 
-    def command(*arguments: str) -> str:
-        return " ".join(map(_quoted, (*_program(), *arguments, "--dir", str(directory))))
+    def exec_start_line(*arguments: str) -> str:
+        return " ".join(map(_quote_for_systemd, (*_executable_arguments(), *arguments, "--dir", str(directory))))
 
-    def service(name: str, description: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
+    def build_service_unit(name: str, description: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
         watchdog = "WatchdogSec=30\n" if type_ == "notify" else ""
-        text = SERVICE.format(what=description, type=type_, user=user, command=command(*arguments), watchdog=watchdog)
+        text = SERVICE.format(
+            what=description, type=type_, user=user, command=exec_start_line(*arguments), watchdog=watchdog
+        )
         return SystemdUnit(f"aulario-{name}.service", text)
 
     servers = [server for server in config.servers if server.data.exists()]
     for server in servers:
-        yield service(f"server-{server.name}", f"server {server.name}", "server", server.name)
+        yield build_service_unit(f"server-{server.name}", f"server {server.name}", "server", server.name)
     if config.witness.data.exists():
-        yield service("witness", "witness", "witness")
+        yield build_service_unit("witness", "witness", "witness")
     if faculties := [str(faculty.id) for faculty in config.faculties if faculty.data.exists()]:
-        yield service("faculties", "faculties", "faculty", *faculties)
+        yield build_service_unit("faculties", "faculties", "faculty", *faculties)
     if servers:
-        yield service("web", "pages", "web", type_="exec")
+        yield build_service_unit("web", "pages", "web", type_="exec")
         target = str(directory.with_name(f"{directory.name}-backup"))
-        yield SystemdUnit("aulario-backup.service", BACKUP.format(user=user, command=command("backup", target)))
+        yield SystemdUnit("aulario-backup.service", BACKUP.format(user=user, command=exec_start_line("backup", target)))
         yield SystemdUnit("aulario-backup.timer", TIMER)
 
 
-def _program() -> list[str]:
+def _executable_arguments() -> list[str]:
     """Return the `ExecStart` arguments that run this installation of Aulario."""
     script = Path(sys.argv[0]).absolute()
     program = [sys.executable, "-m", "aulario"] if script.suffix == ".py" else [str(script)]
@@ -112,7 +114,7 @@ def _program() -> list[str]:
     return program
 
 
-def _quoted(argument: str) -> str:
+def _quote_for_systemd(argument: str) -> str:
     """Quote an argument for `ExecStart`; see "Quoting" in systemd.syntax(7)."""
     if re.fullmatch(r"[\w/.:+=-]+", argument):
         return argument

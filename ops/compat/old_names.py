@@ -3,6 +3,8 @@
 from typing import Final
 
 RENAMED: Final[dict[str, dict[str, str]]] = {
+    "ops.chat.bootstrap": {"Place": "ChatLocation"},
+    "ops.chat.lock_standby": {"Standby": "LockServiceStandby", "Watch": "LockServiceMonitor"},
     "ops.cluster": {
         "FACULTIES": "ops.cluster.launcher:FACULTIES",
         "INITIALISED_WITHIN_S": "ops.cluster.launcher:INITIALISED_WITHIN_S",
@@ -10,10 +12,8 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "RunningCluster": "ops.cluster.launcher:RunningCluster",
         "interrupt_on_signals": "ops.cluster.launcher:interrupt_on_signals",
         "running_cluster": "ops.cluster.launcher:running_cluster",
-        "undisturbed": "ops.cluster.launcher:undisturbed",
+        "undisturbed": "ops.cluster.launcher:ignore_interrupts",
     },
-    "ops.chat.bootstrap": {"Place": "ChatLocation"},
-    "ops.chat.lock_standby": {"Standby": "LockServiceStandby", "Watch": "LockServiceMonitor"},
     "ops.cluster.jetstream_setup": {"End": "LogEnd"},
     "ops.cluster.supervisor": {"Surroundings": "LaunchOptions"},
     "ops.cluster.systemd_units": {"Unit": "SystemdUnit"},
@@ -76,10 +76,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.log.update_stream": {"News": "LogUpdate"},
     "ops.log.verify": {"Verification": "VerificationResult"},
     "ops.rooms.explain": {"Explained": "ExplainedRequest"},
-    "ops.rooms.services.bulk_submit": {
-        "Other": "PreviewMismatch",
-        "Sending": "BulkSubmission",
-    },
+    "ops.rooms.services.bulk_submit": {"Other": "PreviewMismatch", "Sending": "BulkSubmission"},
     "ops.terminal.exit_codes": {"OutputLost": "StdoutWriteFailed", "Stopped": "CommandExit"},
     "ops.text.requests": {"Step": "LifecycleStep"},
     "ops.text.translations": {"Texts": "Translations"},

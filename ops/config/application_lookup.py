@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
 
 
-def kinds_of(config: ClusterConfig) -> Kinds:
+def principal_kinds(config: ClusterConfig) -> Kinds:
     """Return the kinds of key owners (principals), such as server or operator, in the cluster's application."""
     if config.application == CHAT:
         from nodes.chat.principals import KINDS as CHAT_KINDS
@@ -30,26 +30,26 @@ def kinds_of(config: ClusterConfig) -> Kinds:
     return KINDS
 
 
-def principals_of(config: ClusterConfig) -> Sequence[Principal]:
+def initial_principals(config: ClusterConfig) -> Sequence[Principal]:
     """Return the key owners (principals) for which `aulario init` creates keys."""
-    owners: Sequence[Principal] = _cluster_keys(config).principals_of(config)
+    owners: Sequence[Principal] = _key_provisioning_module(config).cluster_principals(config)
     return owners
 
 
-def processes_of(config: ClusterConfig) -> Sequence[Principal]:
+def process_principals(config: ClusterConfig) -> Sequence[Principal]:
     """Return the key owners (principals) that are processes of the cluster, such as its servers."""
-    processes: Sequence[Principal] = _cluster_keys(config).processes_of(config)
+    processes: Sequence[Principal] = _key_provisioning_module(config).process_principals(config)
     return processes
 
 
-def projections_of(config: ClusterConfig) -> Sequence[Projection]:
+def create_empty_projections(config: ClusterConfig) -> Sequence[Projection]:
     """Return an empty instance of each projection (state derived from the log) that the servers save in snapshots."""
     processes = import_module("nodes.chat.process" if config.application == CHAT else "nodes.rooms.server.process")
     application: Application = processes.application(config, config.servers[0])
     return application.projections()
 
 
-def roles_of(config: ClusterConfig) -> RolePermissions:
+def listener_access_rules(config: ClusterConfig) -> RolePermissions:
     """Return the access rules that define which principals may connect to each listener."""
     roles: RolePermissions = import_module(
         "nodes.chat.permissions" if config.application == CHAT else "nodes.rooms.permissions"
@@ -57,14 +57,14 @@ def roles_of(config: ClusterConfig) -> RolePermissions:
     return roles
 
 
-def import_processes(config: ClusterConfig) -> None:
+def preload_process_modules(config: ClusterConfig) -> None:
     """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
     modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
     for module in ("structlog", "ops.cluster.process_commands", "nodes.replication.witness", *modules):
         import_and_freeze(module)
 
 
-def _cluster_keys(config: ClusterConfig) -> ModuleType:
+def _key_provisioning_module(config: ClusterConfig) -> ModuleType:
     if config.application == CHAT:
         from nodes.chat import initial_principals as chat_keys
 

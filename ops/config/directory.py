@@ -37,13 +37,13 @@ from nodes.config.cluster import (
     default_faculty,
     default_server,
     default_witness,
-    one_host,
     pattern_of,
+    single_host_config,
 )
-from nodes.config.file import load, render
+from nodes.config.file import load, render_toml
 from nodes.config.jetstream import JetStreamConfig
 from ops.config.machine_zone import machine_zone
-from ops.config.sample_faculties import faculty_names
+from ops.config.sample_faculties import sample_faculty_names
 
 FACULTIES = 10
 ROOMS_FILE = "aulario-rooms.csv"
@@ -73,41 +73,41 @@ def log_directory(directory: Path) -> Path:
 
 def config_in_force(directory: Path) -> ClusterConfig:
     """Return the running cluster's configuration or, if it is stopped, that of its next start. Raise ConfigError."""
-    return running_config(directory) or next_config(directory)
+    return load_running_config(directory) or load_next_start_config(directory)
 
 
-def is_cluster(directory: Path) -> bool:
+def is_cluster_directory(directory: Path) -> bool:
     """Return whether `directory` holds a cluster, running or not. Raise ConfigError."""
-    return _exists(config_path(directory)) or running_config(directory) is not None
+    return _path_exists(config_path(directory)) or load_running_config(directory) is not None
 
 
-def running_config(directory: Path) -> ClusterConfig | None:
+def load_running_config(directory: Path) -> ClusterConfig | None:
     """Return the configuration of the cluster that `up` is running in `directory`, or None. Raise ConfigError.
 
     The lock is checked as well as the file, because a killed `up` leaves the file behind.
     """
     path = running_config_path(directory)
-    if not _exists(path) or is_unlocked(run_directory(directory)):
+    if not _path_exists(path) or is_unlocked(run_directory(directory)):
         return None
-    return load(path, {}, {}, root=directory, names=faculty_names())  # already includes the environment
+    return load(path, {}, {}, root=directory, names=sample_faculty_names())  # already includes the environment
 
 
-def next_config(directory: Path) -> ClusterConfig:
+def load_next_start_config(directory: Path) -> ClusterConfig:
     """Return the configuration for the next start: the file, overridden by the environment. Raise ConfigError."""
     path = config_path(directory)
-    if not _exists(path):
+    if not _path_exists(path):
         raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing")
-    return load(path, os.environ, {}, names=faculty_names())
+    return load(path, os.environ, {}, names=sample_faculty_names())
 
 
-def _exists(path: Path) -> bool:
+def _path_exists(path: Path) -> bool:
     try:
         return path.exists()
     except OSError as error:
         raise ConfigError("", f"{path}: {error.strerror or error}") from None
 
 
-def prepare(
+def prepare_cluster(
     directory: Path,
     *,
     servers: int | None = None,
@@ -136,8 +136,8 @@ def prepare(
     directory = directory.absolute()
     path = config_path(directory)
     if not path.exists():
-        names = faculty_names()
-        local_config = one_host(
+        names = sample_faculty_names()
+        local_config = single_host_config(
             directory,
             cluster_id=f"aulario-{os.urandom(4).hex()}",
             faculties=FACULTIES if faculties is None else faculties,
@@ -152,28 +152,28 @@ def prepare(
             defaults,
             time_zone=defaults.time_zone or machine_zone(),
             cluster_id=local_config.cluster_id,
-            term=term_on(datetime.now(UTC).astimezone().date()),
+            term=term_name_for_date(datetime.now(UTC).astimezone().date()),
             catalog=None if rooms is None else directory / ROOMS_FILE,
             servers=local_config.servers,
             witness=local_config.witness,
             faculties=local_config.faculties,
             base_port=local_config.base_port,
-            engine=trial_engine(local_config) if engine else None,
+            engine=local_nats_engine_config(local_config) if engine else None,
         )
         directory.mkdir(parents=True, exist_ok=True)
-        with alone_in(directory):
+        with lock_cluster_directory(directory):
             _create_cluster(new_config, directory, rooms)
-    config = load(path, os.environ, overrides, names=faculty_names())
+    config = load(path, os.environ, overrides, names=sample_faculty_names())
     if servers not in (None, len(config.servers)):
         reason = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
         raise ConfigError("", f"{path}: {reason}")
-    config = _with_options(config, directory, base_port, faculties, pattern)
+    config = _apply_command_options(config, directory, base_port, faculties, pattern)
     if one_round_trip:
         return config
     return replace(config, faculties=tuple(replace(faculty, one_round_trip=False) for faculty in config.faculties))
 
 
-def term_on(day: date) -> str:
+def term_name_for_date(day: date) -> str:
     """Return the name of the term that contains `day`: 2026-1 from January to June, then 2026-2."""
     return f"{day.year}-{1 if day.month <= 6 else 2}"
 
@@ -184,16 +184,16 @@ def _create_cluster(new_config: ClusterConfig, directory: Path, rooms: str | Non
         return
     from nodes.rooms.faculty import program_registry
 
-    _refuse_orphans(directory)
+    _reject_orphaned_data(directory)
     for faculty in new_config.faculties:
         program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids
     if rooms is not None:
-        write_whole(directory / ROOMS_FILE, rooms)
-    write_whole(config_path(directory), render(new_config, directory, for_editing=True))
+        write_file_atomically(directory / ROOMS_FILE, rooms)
+    write_file_atomically(config_path(directory), render_toml(new_config, directory, for_editing=True))
 
 
 @contextmanager
-def alone_in(directory: Path) -> Iterator[None]:
+def lock_cluster_directory(directory: Path) -> Iterator[None]:
     """Lock a directory so that no other command creates a cluster, or missing parts of one, in it.
 
     Raise OSError, or ConfigError if another command holds the lock for longer than `ALONE_WITHIN_S`.
@@ -207,7 +207,7 @@ def alone_in(directory: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
-def _refuse_orphans(directory: Path) -> None:
+def _reject_orphaned_data(directory: Path) -> None:
     """Raise ConfigError if the directory holds server or witness data, which would not match a new cluster id."""
     for name in ("data.mdb", "register"):
         for key_path in sorted(directory.glob(f"*/{name}")):
@@ -215,31 +215,31 @@ def _refuse_orphans(directory: Path) -> None:
             raise ConfigError("", f"{data}, and its aulario.toml is missing: restore that file")
 
 
-def trial_engine(config: ClusterConfig) -> JetStreamConfig:
+def local_nats_engine_config(config: ClusterConfig) -> JetStreamConfig:
     """Return the `[engine]` settings for a single test NATS server on this host, using the witness's port."""
     url = config.witness.endpoint.replace("tcp:", "nats:")
     return JetStreamConfig((url,), config.cluster_id.replace(".", "-"), replicas=1)
 
 
-def is_on_trial(config: ClusterConfig) -> bool:
+def uses_local_nats_engine(config: ClusterConfig) -> bool:
     """Return whether the log is stored in a test NATS server that `aulario up` starts itself."""
-    return config.engine is not None and config.engine.urls == trial_engine(config).urls
+    return config.engine is not None and config.engine.urls == local_nats_engine_config(config).urls
 
 
-def _with_options(
+def _apply_command_options(
     config: ClusterConfig, directory: Path, base_port: int | None, faculties: int | None, pattern: str | None
 ) -> ClusterConfig:
-    selected_faculties = config.faculties if faculties is None else _faculties(config, directory, faculties)
+    selected_faculties = config.faculties if faculties is None else _faculty_configs(config, directory, faculties)
     if pattern is not None:
         selected_faculties = tuple(
             replace(faculty, pattern=pattern_of(faculty.id, pattern)) for faculty in selected_faculties
         )
     if base_port is None:
         return replace(config, faculties=selected_faculties)
-    return _with_base_port(replace(config, faculties=selected_faculties), directory, base_port)
+    return _renumber_ports(replace(config, faculties=selected_faculties), directory, base_port)
 
 
-def additional_faculty(
+def build_new_faculty_config(
     config: ClusterConfig, directory: Path, faculty_id: int, name: FacultyName | None
 ) -> FacultyConfig:
     """Return the configuration of a faculty to add to a cluster, modeled on the existing faculties.
@@ -253,15 +253,16 @@ def additional_faculty(
     return default_faculty(faculty_id, directory, config.base_port, pattern, name, one_round_trip=one_round_trip)
 
 
-def _faculties(config: ClusterConfig, directory: Path, count: int) -> tuple[FacultyConfig, ...]:
+def _faculty_configs(config: ClusterConfig, directory: Path, count: int) -> tuple[FacultyConfig, ...]:
     faculties_by_id = {faculty.id: faculty for faculty in config.faculties}
-    names = faculty_names()
+    names = sample_faculty_names()
     return tuple(
-        faculties_by_id.get(i) or additional_faculty(config, directory, i, names.get(i)) for i in range(1, count + 1)
+        faculties_by_id.get(i) or build_new_faculty_config(config, directory, i, names.get(i))
+        for i in range(1, count + 1)
     )
 
 
-def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> ClusterConfig:
+def _renumber_ports(config: ClusterConfig, directory: Path, base_port: int) -> ClusterConfig:
     """Return the configuration with all ports renumbered from `base_port`."""
     check_base_port(base_port)
     servers = tuple(
@@ -274,10 +275,14 @@ def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> C
         faculties.append(replace(faculty, endpoint=default.endpoint, http=default.http))
     witness = replace(default_witness(directory, base_port), data=config.witness.data)
     moved_config = replace(config, servers=servers, witness=witness, faculties=tuple(faculties), base_port=base_port)
-    return replace(moved_config, engine=trial_engine(moved_config)) if is_on_trial(config) else moved_config
+    return (
+        replace(moved_config, engine=local_nats_engine_config(moved_config))
+        if uses_local_nats_engine(config)
+        else moved_config
+    )
 
 
-def write_whole(path: Path, text: str, mode: int = 0o666) -> None:
+def write_file_atomically(path: Path, text: str, mode: int = 0o666) -> None:
     """Replace a file atomically. On failure, keep the old file and raise an OSError with its name."""
     partial = path.with_suffix(f".{os.getpid()}.part")
     with attach_path_to_errors(path):
@@ -295,15 +300,15 @@ def write_running_config(directory: Path, config: ClusterConfig) -> None:
     """Record the configuration with which `up` runs the cluster."""
     # NATS URLs may contain passwords, so this copy must not be more widely readable than aulario.toml.
     mode = 0o666 if config.engine is None else config_path(directory).stat().st_mode & 0o666 | 0o600
-    write_whole(running_config_path(directory), render(config, directory), mode)
+    write_file_atomically(running_config_path(directory), render_toml(config, directory), mode)
 
 
-def write_processes(directory: Path, processes: Mapping[str, Any]) -> None:
+def write_process_ids(directory: Path, processes: Mapping[str, Any]) -> None:
     """Record the processes that `up` started."""
-    write_whole(run_directory(directory) / "processes.json", json.dumps(processes))
+    write_file_atomically(run_directory(directory) / "processes.json", json.dumps(processes))
 
 
-def read_processes(directory: Path) -> Mapping[str, Any]:
+def read_process_ids(directory: Path) -> Mapping[str, Any]:
     """Return the last recorded process ids by process name; empty if `up` never ran."""
     try:
         processes = json.loads((run_directory(directory) / "processes.json").read_text(encoding="utf-8"))

@@ -10,17 +10,17 @@ from es.replication.metadata_keys import REGISTER
 from nodes.config.cluster import ServerConfig
 
 
-def is_here(server: ServerConfig) -> bool:
+def belongs_on_this_machine(server: ServerConfig) -> bool:
     """Return whether a server belongs on this machine: its data directory exists here, or its address is local."""
-    return server.data.exists() or is_local(server)
+    return server.data.exists() or has_local_address(server)
 
 
-def is_local(server: ServerConfig) -> bool:
+def has_local_address(server: ServerConfig) -> bool:
     """Return whether a server's address belongs to this machine."""
-    return is_local_host(_host(server))
+    return is_local_host(_server_host(server))
 
 
-def log_elsewhere(server: ServerConfig) -> str | None:
+def remote_host_of_unused_copy(server: ServerConfig) -> str | None:
     """Return the host on which a server really runs if its data directory here is an unused copy, otherwise None.
 
     The directory is such a copy if the server has never run in it and the server's address belongs to another machine.
@@ -31,11 +31,11 @@ def log_elsewhere(server: ServerConfig) -> str | None:
         never_ran = log.head().seq == 0 and log.record(REGISTER) is None
     finally:
         log.close()
-    host = _host(server)
+    host = _server_host(server)
     return host if never_ran and not is_local_host(host) else None
 
 
-def _host(server: ServerConfig) -> str:
+def _server_host(server: ServerConfig) -> str:
     return urlsplit(server.requests).hostname or ""
 
 

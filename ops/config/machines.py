@@ -43,34 +43,34 @@ class Machine(NamedTuple):
         return " and ".join(parts)
 
 
-def machines_of(config: ClusterConfig) -> list[Machine]:
+def list_machines(config: ClusterConfig) -> list[Machine]:
     """Return a cluster's machines, those with servers first."""
-    witness_host = _host(config.witness.endpoint) if config.engine is None else None
+    witness_host = _endpoint_host(config.witness.endpoint) if config.engine is None else None
     names_by_host: dict[str, str] = {}
     for server in config.servers:
-        names_by_host.setdefault(_host(server.requests), server.name)
+        names_by_host.setdefault(_endpoint_host(server.requests), server.name)
     if witness_host is not None:
         names_by_host.setdefault(witness_host, WITNESS)
     for faculty in config.faculties:
-        names_by_host.setdefault(_host(faculty.endpoint), f"faculty-{faculty.id}")
+        names_by_host.setdefault(_endpoint_host(faculty.endpoint), f"faculty-{faculty.id}")
 
     machines = []
     for host, name in names_by_host.items():
-        servers = tuple(server for server in config.servers if _host(server.requests) == host)
-        faculties = tuple(faculty for faculty in config.faculties if _host(faculty.endpoint) == host)
+        servers = tuple(server for server in config.servers if _endpoint_host(server.requests) == host)
+        faculties = tuple(faculty for faculty in config.faculties if _endpoint_host(faculty.endpoint) == host)
         machines.append(Machine(name, host, servers, host == witness_host, faculties))
     return machines
 
 
 def find_machine(config: ClusterConfig, name: str) -> Machine:
     """Return the machine with this name. Raise ConfigError if there is none."""
-    machines = {machine.name: machine for machine in machines_of(config)}
+    machines = {machine.name: machine for machine in list_machines(config)}
     if name not in machines:
         raise ConfigError("", f"there is no machine {name!r} in this cluster (known: {', '.join(machines)})")
     return machines[name]
 
 
-def joined_machine(directory: Path, config: ClusterConfig) -> Machine | None:
+def machine_of_directory(directory: Path, config: ClusterConfig) -> Machine | None:
     """Return the machine that `directory` belongs to, or None if `aulario join` did not create it."""
     try:
         name = (directory / MACHINE_FILE).read_text(encoding="utf-8").strip()
@@ -79,7 +79,7 @@ def joined_machine(directory: Path, config: ClusterConfig) -> Machine | None:
     return find_machine(config, name)
 
 
-def with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig:
+def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig:
     """Return the configuration with its processes moved to `hosts`, which are keyed by server name or WITNESS.
 
     The faculties run beside the witness. Without a host for the witness, both run beside the last server, because the
@@ -97,11 +97,15 @@ def with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig
     witness_host = hosts.get(WITNESS, hosts[server_names[-1]])
     witness = replace(
         config.witness,
-        endpoint=_on_host(config.witness.endpoint, witness_host),
-        http=_on_host(config.witness.http, witness_host),
+        endpoint=_endpoint_with_host(config.witness.endpoint, witness_host),
+        http=_endpoint_with_host(config.witness.http, witness_host),
     )
     faculties = tuple(
-        replace(faculty, endpoint=_on_host(faculty.endpoint, witness_host), http=_on_host(faculty.http, witness_host))
+        replace(
+            faculty,
+            endpoint=_endpoint_with_host(faculty.endpoint, witness_host),
+            http=_endpoint_with_host(faculty.http, witness_host),
+        )
         for faculty in config.faculties
     )
     servers = tuple(_server_on_host(config, server, hosts[server.name]) for server in config.servers)
@@ -111,20 +115,20 @@ def with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig
 def _server_on_host(config: ClusterConfig, server: ServerConfig, host: str) -> ServerConfig:
     return replace(
         server,
-        requests=_on_host(server.requests, host),
-        heartbeats=_on_host(server.heartbeats, host),
-        batches=_on_host(server.batches, host),
-        beacons=_on_host(server.beacons, host),
-        repair=_on_host(server.repair, host),
-        http=_on_host(server.http, host),
-        web_http=_on_host(web_interface(config, server).http, host),
+        requests=_endpoint_with_host(server.requests, host),
+        heartbeats=_endpoint_with_host(server.heartbeats, host),
+        batches=_endpoint_with_host(server.batches, host),
+        beacons=_endpoint_with_host(server.beacons, host),
+        repair=_endpoint_with_host(server.repair, host),
+        http=_endpoint_with_host(server.http, host),
+        web_http=_endpoint_with_host(web_interface(config, server).http, host),
     )
 
 
-def _on_host(endpoint: str, host: str) -> str:
+def _endpoint_with_host(endpoint: str, host: str) -> str:
     parts = urlsplit(endpoint)
     return f"{parts.scheme}://{host}:{parts.port}"
 
 
-def _host(endpoint: str) -> str:
+def _endpoint_host(endpoint: str) -> str:
     return http_address(endpoint)[0]

@@ -11,7 +11,7 @@ from nodes.config.cluster import FacultyName
 
 
 @cache
-def faculty_names() -> Mapping[int, FacultyName]:
+def sample_faculty_names() -> Mapping[int, FacultyName]:
     """Return the names of the faculties and their programs, by id."""
     text = (Path(__file__).parents[1] / "data/programs.csv").read_text(encoding="utf-8")
     faculties: dict[int, str] = {}
@@ -25,4 +25,4 @@ def faculty_names() -> Mapping[int, FacultyName]:
 
 def is_sample_faculty(faculty_id: int, name: str) -> bool:
     """Return whether a faculty still has a name that a new cluster gives it."""
-    return name == f"Facultad {faculty_id}" or any(name == sample.name for sample in faculty_names().values())
+    return name == f"Facultad {faculty_id}" or any(name == sample.name for sample in sample_faculty_names().values())

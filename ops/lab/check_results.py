@@ -34,7 +34,7 @@ class UnsupportedHost(Exception):
     """This host lacks a capability or permission that the run needs. The message names it."""
 
 
-def show(outcome: RunSeriesSummary, output: str) -> None:
+def print_check_outcome(outcome: RunSeriesSummary, output: str) -> None:
     """Print the summary of a series of test runs as text or as a single JSON object."""
     if output == JSON:
         print_json(asdict(outcome))

@@ -12,9 +12,9 @@ from es.replication import events as kernel
 from es.testing.checker import find_stale_requests
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.status_polling import observe
-from ops.log.audit import broken_rules, first_difference
-from ops.log.reader import committed, opened
+from ops.cluster.status_polling import fetch_cluster_status
+from ops.log.audit import find_rule_violations, first_differing_seq
+from ops.log.reader import committed_batches, open_log_readonly
 
 POLL_S = 0.005
 DRAINED_WITHIN_S = 40.0
@@ -54,11 +54,11 @@ class ConsistencyReport:
     events: int
 
     @property
-    def results(self) -> int:
+    def result_count(self) -> int:
         """The number of transactions that got a final result."""
         return sum(self.statuses.values())
 
-    def broken(self) -> list[str]:
+    def violation_messages(self) -> list[str]:
         """Return a message for each violated guarantee."""
         counts = {
             "lost": self.lost, "granted or decided twice": self.duplicates,
@@ -70,26 +70,28 @@ class ConsistencyReport:
         return messages + list(self.contradictions[:SHOWN_MAX]) + list(self.violations[:SHOWN_MAX])
 
 
-def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> ConsistencyReport:
+def check_consistency(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int) -> ConsistencyReport:
     """Check the results that the load generators recorded against the cluster's logs, once the load has ended.
 
     A cluster that looks recovered may still be changing its in-sync set (the witness may receive a removal late), so
     the logs get up to `AT_REST_WITHIN_S` to become equal.
     """
     data_dirs = tuple(server.data for server in config.servers)
-    logs_equal = until(lambda: at_rest(config) and first_difference(data_dirs) is None, AT_REST_WITHIN_S, loads)
+    logs_equal = poll_until(
+        lambda: are_servers_converged(config) and first_differing_seq(data_dirs) is None, AT_REST_WITHIN_S, loads
+    )
     journals = [load.journal for load in loads]
     epochs: list[kernel.EpochStarted] = []
     event_counts: Counter[str] = Counter()
-    with opened(config.servers[0].data) as log:
-        for batch in committed(log, began_seq + 1):
+    with open_log_readonly(config.servers[0].data) as log:
+        for batch in committed_batches(log, began_seq + 1):
             for entry in batch.entries:
                 event_counts[entry.type] += 1
                 if entry.application == kernel.APPLICATION:
                     event = kernel.decode_event(entry)
                     if isinstance(event, kernel.EpochStarted):
                         epochs.append(event)
-        violations = broken_rules(log, chain.from_iterable(journal.accepted for journal in journals))
+        violations = find_rule_violations(log, chain.from_iterable(journal.accepted for journal in journals))
         events = log.commit_seq()
     violation_counts = Counter(violation.rule for violation in violations)
     return ConsistencyReport(
@@ -109,19 +111,19 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
     )
 
 
-def drain(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
+def drain_load(config: ClusterConfig, loads: Sequence[SustainedLoad]) -> None:
     """Stop the load generators, then wait for their pending transactions and for the servers' logs to be equal.
 
     Both waits have a timeout, after which the function returns normally.
     """
     for load in loads:
         load.drain()
-    until(lambda: all(load.in_flight == 0 for load in loads), DRAINED_WITHIN_S, loads)
-    epoch = epoch_of(config)
-    until(lambda: at_rest(config, epoch), AT_REST_WITHIN_S, loads)
+    poll_until(lambda: all(load.in_flight == 0 for load in loads), DRAINED_WITHIN_S, loads)
+    epoch = highest_epoch(config)
+    poll_until(lambda: are_servers_converged(config, epoch), AT_REST_WITHIN_S, loads)
 
 
-def until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLoad] = ()) -> bool:
+def poll_until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLoad] = ()) -> bool:
     """Poll the condition `fact` and return whether it became true within `within_s` seconds.
 
     If one of the load generators fails meanwhile, its exception is re-raised.
@@ -139,22 +141,22 @@ def until(fact: Callable[[], bool], within_s: float, loads: Sequence[SustainedLo
 
 def head_seq(config: ClusterConfig) -> int:
     """Return the sequence number of the last event in the first server's log."""
-    with opened(config.servers[0].data) as log:
+    with open_log_readonly(config.servers[0].data) as log:
         return log.head().seq
 
 
-def epoch_of(config: ClusterConfig) -> int:
+def highest_epoch(config: ClusterConfig) -> int:
     """Return the highest epoch that any server reports."""
-    return max(server["epoch"] or 0 for server in observe(config)["servers"])
+    return max(server["epoch"] or 0 for server in fetch_cluster_status(config)["servers"])
 
 
-def at_rest(config: ClusterConfig, epoch: int = 0) -> bool:
+def are_servers_converged(config: ClusterConfig, epoch: int = 0) -> bool:
     """Return whether all servers have the same log, fully committed and in `epoch` or later.
 
     The epoch is checked because servers report a new epoch before it appears in the log.
     """
     log_ends = set()
     for server in config.servers:
-        with opened(server.data) as log:
+        with open_log_readonly(server.data) as log:
             log_ends.add((log.head(), log.commit_seq()))
     return len(log_ends) == 1 and all(head.seq == commit_seq and head.epoch >= epoch for head, commit_seq in log_ends)

@@ -19,20 +19,20 @@ from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
-from ops.config.directory import prepare
-from ops.lab.consistency_check import at_rest, until
-from ops.lab.reference_load import draw_load
-from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, opened_stage
+from ops.config.directory import prepare_cluster
+from ops.lab.consistency_check import are_servers_converged, poll_until
+from ops.lab.reference_load import generate_reference_load
+from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, open_load_driver
 from ops.lab.report.translations import LANGUAGES
 from ops.lab.scenarios.cases import SCENARIOS
 from ops.lab.scenarios.runner import run_scenario
-from ops.lab.scratch_directory import free_base_port, new_cluster_directory
-from ops.log.audit import broken_rules, first_difference
-from ops.log.reader import opened
+from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
+from ops.log.audit import find_rule_violations, first_differing_seq
+from ops.log.reader import open_log_readonly
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
-from ops.terminal.streams import telling
+from ops.terminal.streams import report_outcome_if_stdout_fails
 from ops.terminal.wrapping import echo
 from projections.rooms.history.latency import FinalReply
 
@@ -90,25 +90,29 @@ def _run_reference_load(seed: int | None, directory: Path | None, output: str) -
     interrupt_on_signals()
     click.echo(f"seed {seed}", err=True)
     with new_cluster_directory("demo", directory, keep=True) as cluster_dir:
-        config = prepare(cluster_dir, base_port=free_base_port(), pattern=BOTH, one_round_trip=False, overrides={})
-        with running_cluster(cluster_dir, config, shared=True) as cluster, opened_stage(cluster) as stage:
+        config = prepare_cluster(
+            cluster_dir, base_port=find_free_base_port(), pattern=BOTH, one_round_trip=False, overrides={}
+        )
+        with running_cluster(cluster_dir, config, shared=True) as cluster, open_load_driver(cluster) as stage:
             click.echo(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
                        f"{len(config.faculties)} faculties", err=True)  # fmt: skip
-            failover_ms = run_load(stage, draw_load(config, seed))
-            until(lambda: at_rest(config), SETTLED_WITHIN_S)  # on timeout, the summary reports the difference
-            summary = summarise(stage, failover_ms)
+            failover_ms = run_load(stage, generate_reference_load(config, seed))
+            poll_until(
+                lambda: are_servers_converged(config), SETTLED_WITHIN_S
+            )  # on timeout, the summary reports the difference
+            summary = summarize_load(stage, failover_ms)
     summary |= {"seconds": round(time.monotonic() - began_s, 2), "seed": seed}
-    outcome, exit_code = _verdict(summary)
-    with telling(outcome, exit_code):
+    outcome, exit_code = _outcome_and_exit_code(summary)
+    with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)
         else:
-            print_table(_rows(stage), COLUMNS)
+            print_table(_faculty_rows(stage), COLUMNS)
             for line in _summary_lines(summary, outcome):
                 echo(line)
     if exit_code != OK:
         raise CommandExit(outcome, exit_code)
-    click.echo(f"to see these rooms in a browser: {_up_command(cluster_dir)}", err=True)
+    click.echo(f"to see these rooms in a browser: {_format_up_command(cluster_dir)}", err=True)
 
 
 def _summary_lines(summary: Mapping[str, Any], outcome: str) -> Iterator[str]:
@@ -124,7 +128,7 @@ def _summary_lines(summary: Mapping[str, Any], outcome: str) -> Iterator[str]:
     yield f"verdict   {outcome} ({summary['seconds']:.1f} s)"
 
 
-def _up_command(cluster_dir: Path) -> str:
+def _format_up_command(cluster_dir: Path) -> str:
     """Return a pasteable `aulario up` command, using the invoked path if `aulario` is not on PATH."""
     command = pasteable_command("up", (), pasteable_option("--dir", cluster_dir))
     program_path = sys.argv[0]
@@ -132,7 +136,7 @@ def _up_command(cluster_dir: Path) -> str:
     return command.replace("aulario", shlex.quote(program_path), 1) if is_off_path else command
 
 
-def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
+def _outcome_and_exit_code(summary: Mapping[str, Any]) -> tuple[str, int]:
     """Return the demo's outcome as a message and an exit status."""
     if summary["violations"] or not summary["logs_equal"]:
         return "the log check failed: the logs differ, break an invariant or contradict a client's result", INTEGRITY
@@ -146,7 +150,7 @@ def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | No
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
     """
-    primary, half = stage.replaceable_primary(), len(requests) // 2
+    primary, half = stage.await_replaceable_primary(), len(requests) // 2
     numbers, killed_us = count(1), 0
 
     def on_result(_: FinalReply) -> None:
@@ -158,48 +162,52 @@ def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | No
                 f"killed server {primary['name']} (pid {primary['pid']}), the primary, after {half} results", err=True
             )
 
-    results = stage.ask(requests, len(stage.config.faculties), on_result)
-    stage.heal(primary["name"])
+    results = stage.send_requests(requests, len(stage.config.faculties), on_result)
+    stage.restart_killed_server(primary["name"])
     first_us = first_result_after_failover(results, primary["epoch"], killed_us)
     return None if first_us is None else round((first_us - killed_us) / 1_000, 1)
 
 
-def summarise(stage: LoadDriver, failover_ms: float | None) -> dict[str, Any]:
+def summarize_load(stage: LoadDriver, failover_ms: float | None) -> dict[str, Any]:
     """Count the results that programs received and check them against the servers' logs.
 
     lost: ACCEPTED results that are missing from either log or are recorded differently.
     duplicates: Transactions decided twice, and rooms granted twice.
     violations: All invariant violations, including the two kinds above.
     """
-    config, statuses = stage.config, _statuses(stage.told)
+    config, statuses = stage.config, _count_by_status(stage.told)
     violation_counts: Counter[str] = Counter()
     for server in config.servers:
-        with opened(server.data) as log:
-            violation_counts |= Counter(violation.rule for violation in broken_rules(log, stage.journal.accepted))
+        with open_log_readonly(server.data) as log:
+            violation_counts |= Counter(
+                violation.rule for violation in find_rule_violations(log, stage.journal.accepted)
+            )
     data_dirs = tuple(server.data for server in config.servers)
     return {
         "programs": len(stage.told),
         **{name: statuses[name] for name in (*COUNTED.values(), "unknown")},
         "failover_ms": failover_ms,
         "conservation": not violation_counts["conservation"] and not violation_counts["double-grant"],
-        "logs_equal": until(lambda: at_rest(config) and first_difference(data_dirs) is None, SETTLED_WITHIN_S),
+        "logs_equal": poll_until(
+            lambda: are_servers_converged(config) and first_differing_seq(data_dirs) is None, SETTLED_WITHIN_S
+        ),
         "lost": violation_counts["receipt"],
         "duplicates": violation_counts["one-outcome"] + violation_counts["double-grant"],
         "violations": violation_counts.total(),
     }
 
 
-def _statuses(results: Iterable[FinalReply]) -> Counter[str]:
+def _count_by_status(results: Iterable[FinalReply]) -> Counter[str]:
     return Counter(COUNTED.get(result.status, "unknown") for result in results)
 
 
-def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
+def _faculty_rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
         faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
         granted_allocations = [
             allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id
         ]
-        statuses = _statuses(faculty_results)
+        statuses = _count_by_status(faculty_results)
         yield {
             "faculty": faculty.name,
             "pattern": faculty.pattern,

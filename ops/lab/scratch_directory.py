@@ -16,8 +16,8 @@ from typing import Final
 import click
 
 from nodes.config.cluster import BASE_PORTS, HOST
-from ops.cluster.launcher import undisturbed
-from ops.config.directory import is_cluster
+from ops.cluster.launcher import ignore_interrupts
+from ops.config.directory import is_cluster_directory
 from ops.lab.check_results import UnsupportedHost
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 
@@ -53,7 +53,7 @@ def scratch_directory(purpose: str) -> Iterator[ScratchDirectory]:
         raise
     finally:
         if not scratch.is_kept:
-            with undisturbed():
+            with ignore_interrupts():
                 shutil.rmtree(scratch.path)
 
 
@@ -61,7 +61,7 @@ def scratch_directory(purpose: str) -> Iterator[ScratchDirectory]:
 def new_cluster_directory(purpose: str, requested_path: Path | None, *, keep: bool) -> Iterator[Path]:
     """Yield the requested directory, or a temporary one that stays after a failure, and after success if `keep`."""
     if requested_path is not None:
-        if is_cluster(requested_path.absolute()):
+        if is_cluster_directory(requested_path.absolute()):
             message = f"{requested_path} already contains a cluster: give the {purpose} a new directory"
             raise CommandExit(message, REFUSED)
         yield requested_path.absolute()
@@ -71,7 +71,7 @@ def new_cluster_directory(purpose: str, requested_path: Path | None, *, keep: bo
         scratch.is_kept = keep
 
 
-def free_base_port(ports: int = BASE_PORTS) -> int:
+def find_free_base_port(ports: int = BASE_PORTS) -> int:
     """Return the first port of a range of `ports` free ports, or raise `CommandExit` if there is none.
 
     Concurrent processes get different ranges as long as enough are available.
@@ -79,17 +79,17 @@ def free_base_port(ports: int = BASE_PORTS) -> int:
     start_index = secrets.randbelow(len(BASE_PORTS_TRIED))
     bases: list[int] = [*BASE_PORTS_TRIED[start_index:], *BASE_PORTS_TRIED[:start_index]]
     for base in bases:
-        if _claim_if_free(range(base, base + ports)):
+        if _reserve_ports_if_free(range(base, base + ports)):
             return base
     for base in bases:
-        if all(map(_is_free, range(base, base + ports))):
+        if all(map(_is_port_free, range(base, base + ports))):
             return base
     raise CommandExit(
         f"could not find {ports} consecutive free ports between {BASE_PORTS_TRIED[0]} and 32000", UNREACHABLE
     )
 
 
-def _claim_if_free(ports: range) -> bool:
+def _reserve_ports_if_free(ports: range) -> bool:
     """Reserve every block of `ports` host-wide. Return False if one is reserved by another process or a port is in use.
 
     A reservation is needed because the ports appear free until the cluster listens on them. It comes first, because
@@ -105,7 +105,7 @@ def _claim_if_free(ports: range) -> bool:
                 claim.bind(f"\0aulario-ports-{block}")
         except OSError:
             return False
-        if not all(map(_is_free, ports)):
+        if not all(map(_is_port_free, ports)):
             return False
         for block in ports[::BASE_PORTS]:
             _claims[block] = new[block].detach() if block in new else _claims.pop(block)
@@ -114,6 +114,6 @@ def _claim_if_free(ports: range) -> bool:
     return True
 
 
-def _is_free(port: int) -> bool:
+def _is_port_free(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex((HOST, port)) != 0

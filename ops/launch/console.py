@@ -20,8 +20,8 @@ from nodes.config.cluster import CHAT
 from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
 from ops.config.machines import Machine
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import count
-from ops.terminal.time_zone import local
+from ops.terminal.output import format_count
+from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import echo, terminal_width
 
 INDENT: Final = "  "
@@ -30,16 +30,16 @@ _OPTION_WITH_VALUES: Final = re.compile(r"""((?:'[^']*'|"[^"]*"|.)+?)(?: (?=-)|$
 """A part of a command, up to the next option. A line break inside quotes would become part of the argument."""
 
 
-def print_ready(ready_status: Mapping[str, Any], directory: Path) -> None:
+def print_ready_cluster(ready_status: Mapping[str, Any], directory: Path) -> None:
     """Print the addresses and links of a cluster that has become ready."""
     width = terminal_width()
-    click.echo(wrap_list(_ready_line(ready_status), width))
+    click.echo(wrap_list(_format_ready_line(ready_status), width))
     if "term" in ready_status:
-        echo(_term_line(ready_status["term"], directory))
+        echo(_format_term_line(ready_status["term"], directory))
     _print_links(ready_status, width)
 
 
-def print_started(machine: Machine, status: Mapping[str, Any], directory: Path) -> None:
+def print_started_machine(machine: Machine, status: Mapping[str, Any], directory: Path) -> None:
     """Print the processes and links of a joined machine. Its cluster may still be waiting for other machines."""
     command = pasteable_command("status", [], "--wait", pasteable_option("--dir", directory))
     echo(f"started: {machine.description} on {machine.host}; check the whole cluster with `{command}`")
@@ -55,16 +55,16 @@ def _print_links(ready_status: Mapping[str, Any], width: int | None) -> None:
     if "web" in ready_status:
         click.echo(f"rooms: {ready_status['web']['url']}")
     if CHAT in ready_status:
-        _print_chat(ready_status[CHAT])
+        _print_chat_details(ready_status[CHAT])
 
 
-def _ready_line(ready_status: Mapping[str, Any]) -> str:
+def _format_ready_line(ready_status: Mapping[str, Any]) -> str:
     servers = ", ".join(
         f"{server['name']} {server['requests']} ({server['role'] or 'down'})" for server in ready_status["servers"]
     )
     faculties = ready_status["faculties"]
     endpoints = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
-    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(endpoints)])])
+    summary = " ".join([format_count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(endpoints)])])
     coordinator = (
         f"witness {ready_status['witness']['endpoint']}"
         if "witness" in ready_status
@@ -73,18 +73,20 @@ def _ready_line(ready_status: Mapping[str, Any]) -> str:
     return f"ready: servers {servers}; {coordinator}; {summary}"
 
 
-def _term_line(term: Mapping[str, Any], directory: Path) -> str:
+def _format_term_line(term: Mapping[str, Any], directory: Path) -> str:
     if not term["sample_rooms"]:
         return f"term: {term['name']}"
     command = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
     return f"term: {term['name']}, with sample rooms; load yours: `{command}`"
 
 
-def _print_chat(chat: Mapping[str, Any]) -> None:
+def _print_chat_details(chat: Mapping[str, Any]) -> None:
     if "trouble" in chat:
         echo(f"chat: not ready: {chat['trouble']}")
         return
-    click.echo(f"chat: {count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}")
+    click.echo(
+        f"chat: {format_count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}"
+    )
     for person, url in chat["links"].items():
         click.echo(f"  {person:<20} {url}")
 
@@ -100,7 +102,7 @@ def print_event(text: str, ts_us: int | None) -> None:
 
     The line is dropped if stderr is a full pipe, since waiting for a reader would stop the supervision of processes.
     """
-    timestamp = local(time.time_ns() // 1_000 if ts_us is None else ts_us)
+    timestamp = local_datetime(time.time_ns() // 1_000 if ts_us is None else ts_us)
     with suppress(OSError):
         _, writable, _ = select.select([], [sys.stderr], [], 0)
         if writable:
@@ -111,7 +113,7 @@ def wrap_list(text: str, width: int | None) -> str:
     """Break text only after commas and semicolons, so that each address stays next to its name."""
     if width is None:
         return text
-    return "\n".join(_fill(re.split(r"(?<=[,;]) ", text), width))
+    return "\n".join(_wrap_pieces(re.split(r"(?<=[,;]) ", text), width))
 
 
 def wrap_command(command: str, width: int | None) -> str:
@@ -119,10 +121,10 @@ def wrap_command(command: str, width: int | None) -> str:
     if width is None:
         return command
     continuation = " \\"
-    return f"{continuation}\n".join(_fill(_OPTION_WITH_VALUES.findall(command), width - len(continuation)))
+    return f"{continuation}\n".join(_wrap_pieces(_OPTION_WITH_VALUES.findall(command), width - len(continuation)))
 
 
-def _fill(pieces: Iterable[str], width: int) -> list[str]:
+def _wrap_pieces(pieces: Iterable[str], width: int) -> list[str]:
     first, *other_pieces = pieces
     lines = [first]
     for piece in other_pieces:

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from ops.cluster.status_polling import Plain
 from ops.launch.status_subscription import POLL_INTERVAL_S
-from ops.terminal.output import printable
+from ops.terminal.output import printable_text
 
 OUTAGE_REPORTED_AFTER_S: Final = 5.0
 """Longer than a failover takes with any timing profile."""
@@ -51,10 +51,10 @@ class EventReporter:
         newest = max(servers, key=lambda server: (bool(server["active"]), server["epoch"] or 0))
         self._primary: str = newest["name"]
         self._epoch: int = newest["epoch"] or 0
-        self._alert_seq: int = max(server["commit"] or 0 for server in servers)
-        self._copies = None if "engine" in initial else _Copies(names, newest["in_sync"] or ())
-        self._standbys = _Standbys(names) if "engine" in initial else None
-        self._outage = _Outage()
+        self._last_alert_seq: int = max(server["commit"] or 0 for server in servers)
+        self._in_sync_tracker = None if "engine" in initial else _Copies(names, newest["in_sync"] or ())
+        self._standby_tracker = _Standbys(names) if "engine" in initial else None
+        self._outage_tracker = _Outage()
         self._alert_window_ends_s = 0.0
         self._alerts_in_window = 0
 
@@ -63,35 +63,37 @@ class EventReporter:
         lines: list[EventLine] = []
         for epoch in _new_events(statuses, "recent_epochs", "epoch", after=self._epoch):
             lines += self._on_epoch(epoch, now_s)
-        for alert in _new_events(statuses, "recent_alerts", "seq", after=self._alert_seq):
+        for alert in _new_events(statuses, "recent_alerts", "seq", after=self._last_alert_seq):
             lines += self._on_alert(alert, now_s)
         # A resumed primary briefly claims to serve in its old epoch, and a new one may serve before it lists its epoch.
         current = [status for status in statuses if status["epoch"] == self._epoch or not _is_serving(status)]
-        lines += self._outage.update(current, now_s)
-        if self._copies is not None:
-            lines += self._copies.changes(now_s)
-        if self._standbys is not None:
-            lines += self._standbys.update(current, now_s)
+        lines += self._outage_tracker.update(current, now_s)
+        if self._in_sync_tracker is not None:
+            lines += self._in_sync_tracker.in_sync_change_lines(now_s)
+        if self._standby_tracker is not None:
+            lines += self._standby_tracker.update(current, now_s)
         return lines
 
     def _on_epoch(self, epoch: Plain, now_s: float) -> Iterator[EventLine]:
         previous_primary = self._primary
         self._primary, self._epoch = epoch["primary"], epoch["epoch"]
         if epoch["cause"] not in ("shrink", "grow"):
-            yield EventLine(_takeover_text(epoch, previous_primary, self._outage.end(now_s)), epoch["ts_us"])
-        if self._copies is not None:
-            self._copies.on_epoch(epoch, previous_primary, now_s)
-            yield from self._copies.changes(now_s)
+            yield EventLine(
+                _takeover_text(epoch, previous_primary, self._outage_tracker.record_recovery(now_s)), epoch["ts_us"]
+            )
+        if self._in_sync_tracker is not None:
+            self._in_sync_tracker.on_epoch(epoch, previous_primary, now_s)
+            yield from self._in_sync_tracker.in_sync_change_lines(now_s)
 
     def _on_alert(self, alert: Plain, now_s: float) -> Iterator[EventLine]:
-        self._alert_seq = alert["seq"]
+        self._last_alert_seq = alert["seq"]
         if now_s >= self._alert_window_ends_s:
             self._alert_window_ends_s = now_s + ALERT_WINDOW_S
             self._alerts_in_window = 0
         self._alerts_in_window += 1
         if self._alerts_in_window <= ALERT_LINES_MAX:
             template = ALERT_TEXTS.get(alert["code"], "{code}")
-            text = template.format(code=alert["code"], term=printable(alert["term"] or ""))
+            text = template.format(code=alert["code"], term=printable_text(alert["term"] or ""))
             yield EventLine(f"alert: {text} (seq {alert['seq']})", alert["ts_us"])
         elif self._alerts_in_window == ALERT_LINES_MAX + 1:
             pause_s = math.ceil(self._alert_window_ends_s - now_s)
@@ -119,7 +121,7 @@ def _takeover_text(epoch: Plain, previous_primary: str, polled_outage_s: float) 
     return f"{cause}: server {epoch['primary']} is primary, {duration} (epoch {epoch['epoch']})"
 
 
-def _servers(names: Iterable[str]) -> str:
+def _format_server_names(names: Iterable[str]) -> str:
     *first_names, last = sorted(names)
     return f"servers {', '.join(first_names)} and {last}" if first_names else f"server {last}"
 
@@ -130,38 +132,38 @@ class _Outage:
     def __init__(self) -> None:
         self._last_served_s = 0.0
         self._is_reported = False
-        self._waiting: dict[str, Plain] = {}
+        self._waiting_servers: dict[str, Plain] = {}
 
-    def end(self, now_s: float) -> float:
+    def record_recovery(self, now_s: float) -> float:
         """Record that a primary serves. Return the length of the outage, accurate to about one polling interval."""
         # On average, polling notices both the start and the end of an outage half an interval off.
         length_s = max(now_s - self._last_served_s - POLL_INTERVAL_S, 0.0)
         self._last_served_s = now_s
         self._is_reported = False
-        self._waiting.clear()
+        self._waiting_servers.clear()
         return length_s
 
     def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
         for status in statuses:
-            self._waiting.pop(status["name"], None)
+            self._waiting_servers.pop(status["name"], None)
             if status["waits_for"]:
-                self._waiting[status["name"]] = status
+                self._waiting_servers[status["name"]] = status
             if _is_serving(status):
                 was_reported = self._is_reported
-                length_s = self.end(now_s)
+                length_s = self.record_recovery(now_s)
                 if was_reported:
                     yield EventLine(f"server {status['name']} answers requests again, after about {length_s:.0f} s")
         if not self._is_reported and now_s - self._last_served_s >= OUTAGE_REPORTED_AFTER_S + POLL_INTERVAL_S:
             self._is_reported = True
-            yield EventLine(self._description())
+            yield EventLine(self._describe_outage())
 
-    def _description(self) -> str:
+    def _describe_outage(self) -> str:
         duration = f"for {OUTAGE_REPORTED_AFTER_S:g} s"
-        if not self._waiting:
+        if not self._waiting_servers:
             return f"no primary {duration}; `aulario status` shows which servers are down"
-        status = max(self._waiting.values(), key=lambda server: server["active"])
+        status = max(self._waiting_servers.values(), key=lambda server: server["active"])
         problem = "no commits" if status["active"] else "no primary"
-        return f"{problem} {duration}; server {status['name']}: {printable(status['waits_for'])}"
+        return f"{problem} {duration}; server {status['name']}: {printable_text(status['waits_for'])}"
 
 
 class _Copies:
@@ -170,38 +172,38 @@ class _Copies:
     def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
         self._reported_in_sync = self._expected_servers = frozenset(servers)
         self._in_sync = frozenset(in_sync)
-        self._rejoin_by_s = REJOIN_WITHIN_S
-        self._changed_us: int | None = None
+        self._rejoin_deadline_s = REJOIN_WITHIN_S
+        self._in_sync_changed_us: int | None = None
 
     def on_epoch(self, epoch: Plain, previous_primary: str, now_s: float) -> None:
         self._in_sync = frozenset(epoch["in_sync"])
-        self._changed_us = epoch["ts_us"]
+        self._in_sync_changed_us = epoch["ts_us"]
         if epoch["cause"] == "shrink":
             self._expected_servers = self._in_sync
         elif epoch["cause"] != "grow":
             failed_servers = {previous_primary} if epoch["cause"] == "failover" else set()
             self._expected_servers = self._reported_in_sync - failed_servers
-            self._rejoin_by_s = now_s + REJOIN_WITHIN_S
+            self._rejoin_deadline_s = now_s + REJOIN_WITHIN_S
 
-    def changes(self, now_s: float) -> Iterator[EventLine]:
-        if now_s < self._rejoin_by_s and not self._expected_servers <= self._in_sync:
+    def in_sync_change_lines(self, now_s: float) -> Iterator[EventLine]:
+        if now_s < self._rejoin_deadline_s and not self._expected_servers <= self._in_sync:
             return
         previous_in_sync, current_in_sync = self._reported_in_sync, self._in_sync
         if previous_in_sync == current_in_sync or not current_in_sync:
             return
         self._reported_in_sync = current_in_sync
         if len(current_in_sync) == 1:
-            text = f"second copy lost: only {_servers(current_in_sync)} stores new events"
+            text = f"second copy lost: only {_format_server_names(current_in_sync)} stores new events"
         elif len(previous_in_sync) == 1:
-            text = f"second copy is back: {_servers(current_in_sync)} store new events"
+            text = f"second copy is back: {_format_server_names(current_in_sync)} store new events"
         elif lost_names := previous_in_sync - current_in_sync:
-            text = f"copy on {_servers(lost_names)} lost: {_servers(current_in_sync)} store new events"
+            text = f"copy on {_format_server_names(lost_names)} lost: {_format_server_names(current_in_sync)} store new events"
         else:
             text = (
-                f"copy on {_servers(current_in_sync - previous_in_sync)} is back: "
-                f"{_servers(current_in_sync)} store new events"
+                f"copy on {_format_server_names(current_in_sync - previous_in_sync)} is back: "
+                f"{_format_server_names(current_in_sync)} store new events"
             )
-        yield EventLine(text, self._changed_us)
+        yield EventLine(text, self._in_sync_changed_us)
 
 
 class _Standbys:

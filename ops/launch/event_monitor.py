@@ -14,26 +14,26 @@ TURN_MAX_S: Final = 1.0
 
 
 class EventMonitor:
-    """Print the events that follow the cluster status `initial`. Call `turn` several times a second."""
+    """Print the events that follow the cluster status `initial`. Call `poll_and_print` several times a second."""
 
     def __init__(self, initial: Mapping[str, Any], prefix: str = "") -> None:
         self._cluster_id = initial["cluster_id"]
-        self._prefix = prefix
+        self._line_prefix = prefix
         self._reporter = EventReporter(initial)
         self._subscriptions = {server["name"]: StatusSubscription(server["http"]) for server in initial["servers"]}
-        self._last_turn_s = time.monotonic()
-        self._watched_s = 0.0
+        self._last_poll_s = time.monotonic()
+        self._monitored_duration_s = 0.0
 
-    def turn(self) -> None:
+    def poll_and_print(self) -> None:
         now_s = time.monotonic()
         # Time during which `up` was busy or suspended with Ctrl-Z must not count as an outage.
-        self._watched_s += min(now_s - self._last_turn_s, TURN_MAX_S)
-        self._last_turn_s = now_s
+        self._monitored_duration_s += min(now_s - self._last_poll_s, TURN_MAX_S)
+        self._last_poll_s = now_s
         statuses = []
         for name, subscription in self._subscriptions.items():
             status = subscription.poll(now_s)
             # Another process may have taken the port of a dead server.
             if status is not None and (status.get("cluster_id"), status.get("name")) == (self._cluster_id, name):
                 statuses.append(status)
-        for line in self._reporter.update(statuses, self._watched_s):
-            print_event(self._prefix + line.text, line.ts_us)
+        for line in self._reporter.update(statuses, self._monitored_duration_s):
+            print_event(self._line_prefix + line.text, line.ts_us)

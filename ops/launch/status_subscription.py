@@ -6,7 +6,7 @@ from socket import create_connection, socket
 from typing import Final
 
 from nodes.config.cluster import http_address
-from ops.cluster.status_polling import STATUS_BYTES_MAX, Plain, parse_status, status_request
+from ops.cluster.status_polling import STATUS_BYTES_MAX, Plain, build_status_request, parse_status
 
 POLL_INTERVAL_S: Final = 0.5
 CONNECT_TIMEOUT_S: Final = 0.1
@@ -19,18 +19,18 @@ class StatusSubscription:
     def __init__(self, url: str) -> None:
         self._url = url
         self._connection: socket | None = None
-        self._response = b""
+        self._response_buffer = b""
         self._next_request_s = 0.0
 
     def poll(self, now_s: float) -> Plain | None:
         """Return the server's status if a response has arrived since the last call."""
         try:
             if self._connection is not None:
-                return self._receive(self._connection)
+                return self._receive_status(self._connection)
             if now_s >= self._next_request_s:
                 self._next_request_s = now_s + POLL_INTERVAL_S
                 self._connection = create_connection(http_address(self._url), CONNECT_TIMEOUT_S)
-                self._connection.sendall(status_request(self._url))
+                self._connection.sendall(build_status_request(self._url))
                 self._connection.setblocking(False)
         except BlockingIOError:
             pass  # the response is not complete yet
@@ -42,11 +42,11 @@ class StatusSubscription:
         if self._connection is not None:
             self._connection.close()
         self._connection = None
-        self._response = b""
+        self._response_buffer = b""
 
-    def _receive(self, connection: socket) -> Plain | None:
-        while data := connection.recv(min(STATUS_BYTES_MAX - len(self._response), 65_536)):
-            self._response += data
-        status = parse_status(self._response)
+    def _receive_status(self, connection: socket) -> Plain | None:
+        while data := connection.recv(min(STATUS_BYTES_MAX - len(self._response_buffer), 65_536)):
+            self._response_buffer += data
+        status = parse_status(self._response_buffer)
         self._disconnect()
         return status

@@ -14,32 +14,38 @@ import click
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN, ClusterConfig
-from nodes.config.file import profile_note
+from nodes.config.file import unused_profile_warning
 from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
-from ops.cluster.prometheus.command import PROGRAM, is_ready, observed_url, program_path
-from ops.cluster.prometheus.gateway_command import metrics_warning
-from ops.cluster.sign_in_codes import link_command
+from ops.cluster.prometheus.command import PROGRAM, find_prometheus, is_ready, prometheus_url
+from ops.cluster.prometheus.gateway_command import exposed_metrics_warning
+from ops.cluster.sign_in_codes import sign_in_link_command
+from ops.cluster.status_polling import fetch_cluster_status as observe_cluster
 from ops.cluster.status_polling import fetch_status
-from ops.cluster.status_polling import observe as observe_cluster
 from ops.cluster.supervisor import READY_POLL_S
-from ops.config.directory import config_in_force, config_path, is_cluster, next_config, prepare
-from ops.config.machines import joined_machine
+from ops.config.directory import (
+    config_in_force,
+    config_path,
+    is_cluster_directory,
+    load_next_start_config,
+    prepare_cluster,
+)
+from ops.config.machines import machine_of_directory
 from ops.config.sample_faculties import is_sample_faculty
-from ops.config.web_address import page_url
-from ops.launch.console import print_ready, print_started, warn
+from ops.config.web_address import web_base_url
+from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
-from ops.rooms.options.import_files import faculties_of, room_list_options
-from ops.rooms.services.logged_settings import ask_for_settings, ignored_term_warning
-from ops.rooms.services.server_requests import OPERATOR, change_directory
+from ops.rooms.options.import_files import load_faculty_names, room_list_options
+from ops.rooms.services.logged_settings import fetch_logged_settings, ignored_term_warning
+from ops.rooms.services.server_requests import OPERATOR, send_directory_change
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
-from ops.terminal.output import JSON, TABLE, output_option, print_json, printable
-from ops.terminal.time_zone import show_times_in
-from ops.web.command import is_in_journal, new_link, web_warning
+from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
+from ops.terminal.time_zone import set_display_zone
+from ops.web.command import create_sign_in_link, exposed_web_warning, is_stdout_systemd_journal
 from projections.rooms.directory.events import DirectoryActivated
 
 if TYPE_CHECKING:
@@ -135,7 +141,7 @@ def up(
       aulario up --dir campus --chat --guests
     """
     if chat is None:
-        chat = is_cluster(directory.absolute() / CHAT)
+        chat = is_cluster_directory(directory.absolute() / CHAT)
     _check_options(
         chat=chat, guests=guests, no_web=no_web, web_listen=web_listen, observe=observe, metrics_listen=metrics_listen
     )
@@ -144,7 +150,7 @@ def up(
     if parent is not None:
         die_with_parent(parent)
     overrides = {"security": security, "timing.profile": profile}
-    config = _prepare_with_rooms(
+    config = _prepare_cluster_with_rooms(
         directory,
         file,
         read_options,
@@ -159,12 +165,12 @@ def up(
     )
     if engine and config.engine is None:
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
-    machine = joined_machine(directory, next_config(directory.absolute()))
+    machine = machine_of_directory(directory, load_next_start_config(directory.absolute()))
     if machine is not None and (base_port is not None or faculties is not None):
         raise click.UsageError("--base-port and --faculties cannot be used on a joined machine; edit aulario.toml")
     _warn_of_configuration(directory, config, has_profile_option=profile is not None)
     if observe:
-        program_path()
+        find_prometheus()
     if faculties is not None:
         _warn_of_omitted_faculties(directory, config)
     interrupt_on_signals()
@@ -173,7 +179,9 @@ def up(
     with running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster:
         for name in cluster.absent:
             _report_exit(cluster, name, restart=restart)
-        _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web)
+        _start_optional_services(
+            cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web
+        )
         if config.application == ROOMS:
             _adopt_logged_settings(config, directory, may_activate=machine is None)
             cluster.ready["term"] = _term_status(config)
@@ -181,8 +189,8 @@ def up(
             start_web(cluster, directory, web_listen)
         if chat:
             cluster.ready[CHAT] = _chat_status(cluster, directory, web_listen, guests=guests)
-        show_times_in(config.time_zone)
-        monitors = _event_monitors(cluster, directory)
+        set_display_zone(config.time_zone)
+        monitors = _create_event_monitors(cluster, directory)
         _announce_ready(cluster, directory, output)
         with suppress(KeyboardInterrupt):
             supervise(cluster, directory, monitors, restart=restart)
@@ -206,7 +214,7 @@ def _check_options(
         raise click.UsageError("give either --observe or --metrics-listen; they use the same port")
 
 
-def _prepare_with_rooms(
+def _prepare_cluster_with_rooms(
     directory: Path,
     file: Path | None,
     read_options: dict[str, Any],
@@ -217,18 +225,20 @@ def _prepare_with_rooms(
 ) -> ClusterConfig:
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
-        return prepare(directory, faculties=faculties, **options)
-    from ops.rooms.initial_rooms import first_rooms, refuse_others  # reading files is slow to import
+        return prepare_cluster(directory, faculties=faculties, **options)
+    from ops.rooms.initial_rooms import read_initial_rooms, require_same_rooms  # reading files is slow to import
 
-    room_import = first_rooms(file, read_options, faculties_of(directory, number=faculties), quiet=quiet)
-    config = prepare(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
-    refuse_others(config, room_import, file, directory)
+    room_import = read_initial_rooms(file, read_options, load_faculty_names(directory, number=faculties), quiet=quiet)
+    config = prepare_cluster(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
+    require_same_rooms(config, room_import, file, directory)
     return config
 
 
 def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profile_option: bool) -> None:
     """Warn of settings and catalog cells that may not have the effect that the user expects."""
-    unused_profile = None if has_profile_option else profile_note(config_path(directory.absolute()), os.environ)
+    unused_profile = (
+        None if has_profile_option else unused_profile_warning(config_path(directory.absolute()), os.environ)
+    )
     for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
         warn(note)
 
@@ -236,16 +246,16 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
     """Warn if `--faculties` leaves out faculties of the university."""
     running_names = config.faculty_names()
-    stored_names = next_config(directory.absolute()).faculty_names()
+    stored_names = load_next_start_config(directory.absolute()).faculty_names()
     omitted = [
         name for number, name in stored_names.items()
         if number not in running_names and not is_sample_faculty(number, name)
     ]  # fmt: skip
     if omitted:
-        warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")
+        warn(f"--faculties leaves out {printable_text(', '.join(omitted))}; omit the option to run every faculty")
 
 
-def _start_companions(
+def _start_optional_services(
     cluster: RunningCluster,
     directory: Path,
     metrics_address: IpAddress | None,
@@ -268,18 +278,18 @@ def _start_companions(
 
 def _adopt_logged_settings(config: ClusterConfig, directory: Path, *, may_activate: bool) -> None:
     """Warn of settings that the log overrides, and activate an upgraded cluster whose processes all run here."""
-    settings = ask_for_settings(config)
+    settings = fetch_logged_settings(config)
     if settings is None:
         return
-    config.adopt(settings)
+    config.set_logged_settings(settings)
     if warning := ignored_term_warning(config, pasteable_option("--dir", directory)):
         warn(warning)
     for faculty in config.faculties:
         if (name := settings.faculties.get(faculty.id, faculty.name)) != faculty.name:
-            warn(printable(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
+            warn(printable_text(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
     if may_activate and not settings.is_active:
         try:
-            change_directory(config, DirectoryActivated(), OPERATOR, "activate the cluster")
+            send_directory_change(config, DirectoryActivated(), OPERATOR, "activate the cluster")
         except (CommandExit, KeysError) as error:
             warn(f"{error}; run `aulario upgrade finish`")
 
@@ -294,9 +304,9 @@ def _chat_status(
     cluster: RunningCluster, directory: Path, web_address: IpAddress | None, *, guests: bool
 ) -> Mapping[str, Any]:
     """Wait for the chat, and return its part of the output of `aulario up`."""
-    from ops.chat.launcher import found_chat
+    from ops.chat.launcher import initialize_chat
 
-    status = found_chat(cluster, directory, guests=guests)
+    status = initialize_chat(cluster, directory, guests=guests)
     if not guests and _would_leak_links(web_address) and "links" in status:
         return {**status, "links": {}}  # the links belong to guests of an earlier run
     return status
@@ -308,9 +318,9 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
         if output == JSON:
             print_json(cluster.ready)
         elif cluster.machine is not None:
-            print_started(cluster.machine, cluster.ready, directory)
+            print_started_machine(cluster.machine, cluster.ready, directory)
         else:
-            print_ready(cluster.ready, directory)
+            print_ready_cluster(cluster.ready, directory)
     except StdoutWriteFailed as error:
         warn(f"the ready line was lost: {error}; the cluster runs")
 
@@ -321,7 +331,7 @@ def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool, we
     if not web:
         options.append("--no-web")
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
-    url = observed_url(cluster.config)
+    url = prometheus_url(cluster.config)
     waiting_reason = f"Prometheus at {url} does not respond, or has not scraped every process yet"
     cluster.supervisor.await_ready(lambda: None if is_ready(cluster.config) else waiting_reason, READY_WITHIN_S)
     cluster.ready["prometheus"] = {"url": url}
@@ -330,9 +340,9 @@ def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool, we
 def start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
     """Start the metrics gateway. If it exits, the cluster keeps running and `supervise` reports the reason."""
     if is_exposed(address):
-        warn(metrics_warning(cluster.config, address))
+        warn(exposed_metrics_warning(cluster.config, address))
     options = ["--listen", str(address), *(["--chat"] if chat else [])]
-    cluster.supervisor.start_beside(METRICS, [METRICS, "--dir", str(directory.absolute()), *options])
+    cluster.supervisor.start_auxiliary(METRICS, [METRICS, "--dir", str(directory.absolute()), *options])
 
 
 def _would_leak_links(web_address: IpAddress | None) -> bool:
@@ -345,29 +355,29 @@ def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | Non
 
     If it exits first, the cluster keeps running and `supervise` reports the reason.
     """
-    supervisor, url = cluster.supervisor, page_url(cluster.config)
+    supervisor, url = cluster.supervisor, web_base_url(cluster.config)
     if is_exposed(address):
-        warn(web_warning(cluster.config, address))
+        warn(exposed_web_warning(cluster.config, address))
     options = [] if address is None else ["--listen", str(address)]
     try:
-        supervisor.start_beside(WEB, [WEB, "--dir", str(directory.absolute()), *options])
+        supervisor.start_auxiliary(WEB, [WEB, "--dir", str(directory.absolute()), *options])
         deadline_s = time.monotonic() + PAGES_WITHIN_S
         while (fetch_status(url) or {}).get("pid") != supervisor.pids()[WEB]:
-            if not supervisor.runs(WEB):
+            if not supervisor.is_process_running(WEB):
                 return
             if time.monotonic() > deadline_s:
                 raise TimeoutError(f"{url} does not answer yet")
             time.sleep(READY_POLL_S)
-        if is_in_journal() or _would_leak_links(address):
+        if is_stdout_systemd_journal() or _would_leak_links(address):
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
-            warn(f"`{link_command(directory.absolute())}` prints a sign-in link")
+            warn(f"`{sign_in_link_command(directory.absolute())}` prints a sign-in link")
         else:
-            cluster.ready[WEB] = {"url": new_link(directory.absolute(), cluster.config)}
+            cluster.ready[WEB] = {"url": create_sign_in_link(directory.absolute(), cluster.config)}
     except OSError as error:
-        warn(f"could not create a link to the web interface: {error}; run `{link_command(directory)}`")
+        warn(f"could not create a link to the web interface: {error}; run `{sign_in_link_command(directory)}`")
 
 
-def _event_monitors(cluster: RunningCluster, directory: Path) -> list[EventMonitor]:
+def _create_event_monitors(cluster: RunningCluster, directory: Path) -> list[EventMonitor]:
     """Return a monitor for the cluster, and one for its chat, whose own `aulario up` prints only to a log file."""
     monitors = [EventMonitor(cluster.ready)]
     if CHAT in cluster.ready and "trouble" not in cluster.ready[CHAT]:
@@ -390,28 +400,28 @@ def supervise(
     """
     supervisor = cluster.supervisor
     refused: list[str] = []
-    standby = _standby(cluster, directory)
+    standby = _lock_service_standby(cluster, directory)
     while True:
-        exited = supervisor.turn()
-        if standby is not None and (replaced := standby.turn(exited)):
+        exited = supervisor.poll_exited()
+        if standby is not None and (replaced := standby.fail_over_if_needed(exited)):
             warn(replaced)
             exited = [name for name in exited if name in supervisor.pids()]
         for name in exited:
             _report_exit(cluster, name, restart=restart)
-        if exited and supervisor.is_over(restarts=restart):
-            raise CommandExit("every process of the cluster has ended", supervisor.failure(exited[-1]).exit_code)
+        if exited and supervisor.have_all_exited(restarts=restart):
+            raise CommandExit("every process of the cluster has ended", supervisor.exit_error(exited[-1]).exit_code)
         if restart:
-            previously_refused, refused = refused, supervisor.restart()
+            previously_refused, refused = refused, supervisor.restart_due_processes()
             for message in refused:
                 if message not in previously_refused:
                     warn(f"{message}; trying again")
         for monitor in monitors:
-            monitor.turn()
+            monitor.poll_and_print()
         on_turn()
         time.sleep(TURN_S)
 
 
-def _standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
+def _lock_service_standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
     """Return the failover controller for a chat's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None
@@ -422,11 +432,11 @@ def _standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | N
 
 def _report_exit(cluster: RunningCluster, name: str, *, restart: bool) -> None:
     """Report why a process exited, and whether it will be restarted or how to restart it."""
-    pause_s = cluster.supervisor.restarts_in_s(name)
+    pause_s = cluster.supervisor.restart_delay_s(name)
     if pause_s is None:
         consequence = "it will not be restarted; fix the cause and start it again" if restart else ""
     elif restart:
         consequence = f"restarting it in {pause_s:g} s"
     else:
         consequence = f"to start it again run `{cluster.supervisor.command_line(name)}`"
-    warn("; ".join([str(cluster.supervisor.failure(name)), *filter(None, [consequence])]))
+    warn("; ".join([str(cluster.supervisor.exit_error(name)), *filter(None, [consequence])]))

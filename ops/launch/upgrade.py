@@ -11,7 +11,7 @@ import click
 
 from nodes.config.cluster import CURVE, ROOMS, ClusterConfig
 from nodes.config.web_interfaces import web_interfaces
-from nodes.keys.key_management import make_missing, not_let_in
+from nodes.keys.key_management import create_missing_keys, without_allowed_key
 from nodes.keys.public_keys import allowed_directory, file_name
 from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
@@ -19,12 +19,12 @@ from nodes.rooms import principals
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.key_provisioning import web_principals
 from nodes.rooms.principals import Principal
-from ops.cluster.status_polling import fetch_status, process_names
-from ops.config.local_servers import is_local
-from ops.config.web_address import local_interface
+from ops.cluster.status_polling import fetch_status, urls_by_process_name
+from ops.config.local_servers import has_local_address
+from ops.config.web_address import local_web_interface
 from ops.rooms.operator_requests import as_option
-from ops.rooms.services.logged_settings import ask_for_settings
-from ops.rooms.services.server_requests import change_directory
+from ops.rooms.services.logged_settings import fetch_logged_settings
+from ops.rooms.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, cluster_options
 from ops.terminal.wrapping import echo
@@ -63,15 +63,15 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     Example:
       aulario upgrade finish --dir cluster
     """
-    config = cluster.configuration()
+    config = cluster.load_configuration()
     if config.application != ROOMS:
         raise CommandExit("a messenger needs no activation", USAGE)
     if not no_version_check:
         _require_current_versions(config)
-    settings = ask_for_settings(config)
+    settings = fetch_logged_settings(config)
     was_active = settings is not None and settings.is_active
     if config.security == CURVE:
-        local_names = [server.name for server in config.servers if server.data.exists() and is_local(server)]
+        local_names = [server.name for server in config.servers if server.data.exists() and has_local_address(server)]
         problems = list(_set_up_web_keys(config, local_names))
         if not was_active:
             problems += _check_remote_web_keys(config, local_names)
@@ -79,15 +79,17 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
             outcome = "this machine's web interface is not ready" if was_active else "the cluster was not activated"
             raise CommandExit(f"{outcome}: {'; '.join(problems)}", REFUSED)
     if not was_active:
-        change_directory(config, DirectoryActivated(), principal, "activate the cluster")
+        send_directory_change(config, DirectoryActivated(), principal, "activate the cluster")
     click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
-    for owner in not_let_in(config.keys, web_principals(config)) if config.security == CURVE else ():
+    for owner in without_allowed_key(config.keys, web_principals(config)) if config.security == CURVE else ():
         echo(f"note: to serve people on the machine of server {owner.name}, run this command there too", err=True)
 
 
 def _require_current_versions(config: ClusterConfig) -> None:
     """Raise CommandExit if a server does not respond, or any process runs another version."""
-    urls = process_names(config) | {f"web-{interface.name}": interface.http for interface in web_interfaces(config)}
+    urls = urls_by_process_name(config) | {
+        f"web-{interface.name}": interface.http for interface in web_interfaces(config)
+    }
     statuses = {name: fetch_status(url) for name, url in urls.items()}
     for server in config.servers:
         if statuses[f"server-{server.name}"] is None:
@@ -96,7 +98,7 @@ def _require_current_versions(config: ClusterConfig) -> None:
             raise CommandExit(f"{problem}; {remedy}", UNREACHABLE)
     outdated = [name for name, status in statuses.items() if status is not None and status.get("version") != version()]
     # An older web interface has no status port, so it can be found only on this machine.
-    pages_status = fetch_status(local_interface(config).url)
+    pages_status = fetch_status(local_web_interface(config).url)
     if pages_status is not None and "version" not in pages_status:
         outdated.append("the web interface")
     if outdated:
@@ -106,10 +108,10 @@ def _require_current_versions(config: ClusterConfig) -> None:
 
 def _set_up_web_keys(config: ClusterConfig, local_names: Sequence[str]) -> Iterator[str]:
     """Create the web keys of this machine's servers, and yield what remains to be done on other machines."""
-    make_missing(config.keys, [principals.web(name) for name in local_names])
+    create_missing_keys(config.keys, [principals.web(name) for name in local_names])
     for name in local_names:
         owner = principals.web(name)
-        if refusing_servers := _servers_refusing(config, owner):
+        if refusing_servers := _servers_rejecting_key(config, owner):
             fingerprint = load_secret(config.keys, owner).public.fingerprint
             path = allowed_directory(config.keys) / f"{file_name(owner)}.{fingerprint}.toml"
             yield (
@@ -127,7 +129,7 @@ def _check_remote_web_keys(config: ClusterConfig, local_names: Sequence[str]) ->
             yield f"web-{interface.name} has no key that every server allows; run this command on its machine"
 
 
-def _servers_refusing(config: ClusterConfig, owner: Principal) -> Sequence[str]:
+def _servers_rejecting_key(config: ClusterConfig, owner: Principal) -> Sequence[str]:
     """Return the servers that send no heartbeat to this key."""
     silence_s = config.timing.hb_interval_ms * config.timing.hb_liveness / 1_000  # a backup sends few heartbeats
     deadline_s = time.monotonic() + CONNECT_WITHIN_S + silence_s

@@ -20,26 +20,26 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
-from ops.config.local_servers import is_here, log_elsewhere
-from ops.config.machines import Machine, joined_machine
-from ops.log.backup_directory import check_marker
+from ops.config.local_servers import belongs_on_this_machine, remote_host_of_unused_copy
+from ops.config.machines import Machine, machine_of_directory
+from ops.log.backup_directory import check_backup_is_complete
 from ops.log.reader import (
     LOG_DIRECTORY,
-    committed,
-    config_beside,
-    held_by_all,
-    opened,
-    place_of,
-    server_of,
-    standalone_log,
+    committed_batches,
+    last_common_seq,
+    load_parent_config,
+    open_log_readonly,
+    path_for_crash_message,
+    server_of_data_dir,
+    standalone_log_directory,
 )
 from ops.log.remote_checkpoints import CheckpointComparison, compare_checkpoints
-from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, read_results, receipts_beyond
-from ops.log.subprocess_reader import from_child
+from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, find_receipts_beyond_log, read_results
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
-from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
-from ops.terminal.output import JSON, TABLE, count, output_option, print_json
-from ops.terminal.streams import telling
+from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, load_configuration
+from ops.terminal.output import JSON, TABLE, format_count, output_option, print_json
+from ops.terminal.streams import report_outcome_if_stdout_fails
 from ops.terminal.wrapping import echo
 from projections.chat.checker import MembershipChecker
 from projections.rooms.audit.checker import Seen, audit_rooms
@@ -94,26 +94,26 @@ def check(
     config: ClusterConfig | None = None
     if data_dirs:
         _check_data_dirs(data_dirs)
-    elif (standalone := standalone_log(directory or Path("cluster"), config_file)) is not None:
+    elif (standalone := standalone_log_directory(directory or Path("cluster"), config_file)) is not None:
         data_dirs = (standalone,)
     is_cluster = not data_dirs
     if data_dirs:
-        servers = list(_servers_of(data_dirs))
+        servers = list(_servers_of_data_dirs(data_dirs))
     else:
         directory = (directory or Path("cluster")).absolute()
         cluster_text = f"of {config_file}" if config_file is not None else f"in {directory}"
-        config = configuration(directory, config_file)
-        machine = joined_machine(directory, config) if config_file is None else None
-        servers, not_here = _servers_here(config, machine, cluster_text)
+        config = load_configuration(directory, config_file)
+        machine = machine_of_directory(directory, config) if config_file is None else None
+        servers, not_here = _local_and_remote_servers(config, machine, cluster_text)
         data_dirs = tuple(server.data for server in servers)
 
-    from_child(place_of(data_dirs), partial(_verify, data_dirs))
+    call_in_child_process(path_for_crash_message(data_dirs), partial(_verify_hash_chains, data_dirs))
     results = read_results(receipts) if receipts is not None else None
 
-    def checked() -> tuple[dict[str, Any], dict[str, str]]:
-        logs, copies = _without_copies(data_dirs, servers)
+    def collect_findings() -> tuple[dict[str, Any], dict[str, str]]:
+        logs, copies = _drop_unused_copies(data_dirs, servers)
         remote_servers = not_here | copies
-        common_seq = held_by_all(logs) if is_cluster and not remote_servers else 0
+        common_seq = last_common_seq(logs) if is_cluster and not remote_servers else 0
         comparisons = []
         if config is not None and remote_servers:
             comparisons = compare_checkpoints(logs[0], config, list(remote_servers))
@@ -123,9 +123,9 @@ def check(
             findings["ok"] &= not any(comparison.contradiction for comparison in comparisons)
         return findings, remote_servers
 
-    findings, not_here = from_child(place_of(data_dirs), checked)
+    findings, not_here = call_in_child_process(path_for_crash_message(data_dirs), collect_findings)
     outcome, exit_code = ("no rule is broken", OK) if findings["ok"] else ("the logs break the rules", INTEGRITY)
-    with telling(outcome, exit_code):
+    with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(findings)
         else:
@@ -134,7 +134,7 @@ def check(
         raise CommandExit(outcome, exit_code)
 
 
-def _verify(data_dirs: Sequence[Path]) -> None:
+def _verify_hash_chains(data_dirs: Sequence[Path]) -> None:
     """Verify the hash chains of all logs.
 
     Raise LogDamaged if any is damaged; the message also lists the intact logs, from which the others can be rebuilt.
@@ -181,11 +181,11 @@ def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
             raise click.UsageError(f"{first_dir} and {data_dir} are the same directory: name each log only once")
 
 
-def _servers_here(
+def _local_and_remote_servers(
     config: ClusterConfig, machine: Machine | None, cluster_text: str
 ) -> tuple[list[ServerConfig], dict[str, str]]:
     """Return the local servers, and a message for each remote server by name. Raise CommandExit if none is local."""
-    local_servers = list(filter(is_here, config.servers) if machine is None else machine.servers)
+    local_servers = list(filter(belongs_on_this_machine, config.servers) if machine is None else machine.servers)
     remote_names = [f"server-{server.name}" for server in config.servers if server not in local_servers]
     if not local_servers:
         message = f"no server of the cluster {cluster_text} is on this machine"
@@ -193,15 +193,15 @@ def _servers_here(
     return local_servers, {name: f"{name}: not on this machine" for name in remote_names}
 
 
-def _servers_of(data_dirs: Iterable[Path]) -> Iterator[ServerConfig]:
+def _servers_of_data_dirs(data_dirs: Iterable[Path]) -> Iterator[ServerConfig]:
     """Yield the server of each data directory, according to the configuration in its parent directory."""
     for data_dir in data_dirs:
         with suppress(ConfigError):
-            if (server := server_of(data_dir, config_beside(data_dir))) is not None:
+            if (server := server_of_data_dir(data_dir, load_parent_config(data_dir))) is not None:
                 yield server
 
 
-def _without_copies(
+def _drop_unused_copies(
     data_dirs: Sequence[Path], servers: Iterable[ServerConfig]
 ) -> tuple[tuple[Path, ...], dict[str, str]]:
     """Drop the directories that are unused copies for servers running on other machines.
@@ -209,7 +209,7 @@ def _without_copies(
     Return the remaining directories, and a message for each dropped server by name. Raise LogError, PermissionError, or
     Stopped if no directory remains.
     """
-    hosts = {server: host for server in servers if (host := log_elsewhere(server)) is not None}
+    hosts = {server: host for server in servers if (host := remote_host_of_unused_copy(server)) is not None}
     copies = {
         f"server-{server.name}": f"server {server.name} never ran here: its log is on {host}"
         for server, host in hosts.items()
@@ -221,7 +221,9 @@ def _without_copies(
     return remaining_dirs, copies
 
 
-def broken_rules(log: LmdbLog, client_results: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
+def find_rule_violations(
+    log: LmdbLog, client_results: Iterable[Seen] = (), commit_seq: int | None = None
+) -> list[BrokenRule]:
     """Return a log's violations of the replication, room and chat rules, and conflicts with the results clients saw.
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
@@ -238,13 +240,13 @@ def _audit_log(log: LmdbLog, client_results: Iterable[Seen], commit_seq: int | N
     checkers = LogInvariantChecker(), MembershipChecker()
     violations: list[BrokenRule] = []
 
-    def batches() -> Iterator[Batch]:
-        for batch in committed(log, commit_seq=commit_seq):
+    def checked_batches() -> Iterator[Batch]:
+        for batch in committed_batches(log, commit_seq=commit_seq):
             for checker in checkers:
                 violations.extend(checker.check_batch(batch))
             yield batch
 
-    rooms = audit_rooms(batches(), client_results)
+    rooms = audit_rooms(checked_batches(), client_results)
     return _LogAudit([*rooms.violations, *violations], rooms.collisions)
 
 
@@ -262,17 +264,17 @@ def check_logs(
     warnings          the rooms that two open terms use at the same time; absent if there are none
 
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `common_seq`
-    count as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
+    count as committed even beyond a log's own commit point (see `last_common_seq`). Raise LogError or PermissionError.
     """
     saved_results = results or SavedResults()
     outcomes = LoggedOutcomes()
-    commit_seqs = {path: _end_of(path, common_seq) for path in data_dirs}
+    commit_seqs = {path: _committed_end_seq(path, common_seq) for path in data_dirs}
     longest = max(data_dirs, key=commit_seqs.__getitem__)
-    differ_at = first_difference(data_dirs)
+    differ_at = first_differing_seq(data_dirs)
     violations: dict[Path, list[BrokenRule]] = {}
     warnings: list[str] = []
     for path in (longest,) if differ_at is None else data_dirs:  # equal logs break the same rules
-        with opened(path) as log:
+        with open_log_readonly(path) as log:
             end = commit_seqs[path]
             violations[path], collisions = _audit_log(
                 log, [result for result in saved_results.seen if result.seq <= end], end
@@ -280,7 +282,7 @@ def check_logs(
             if path == longest:
                 warnings = collisions()
             if saved_results.refusals:
-                outcomes.take(committed(log, commit_seq=end))
+                outcomes.record_batches(committed_batches(log, commit_seq=end))
     logs = [_log_findings(path, end, violations.get(path, violations[longest])) for path, end in commit_seqs.items()]
     receipts = _receipt_findings(
         saved_results, chain(*violations.values()), outcomes, commit_seqs[longest], has_all_logs=not not_here
@@ -297,14 +299,16 @@ def check_logs(
     }
 
 
-def _end_of(path: Path, common_seq: int) -> int:
-    with opened(path) as log:
-        check_marker(path, log)
+def _committed_end_seq(path: Path, common_seq: int) -> int:
+    with open_log_readonly(path) as log:
+        check_backup_is_complete(path, log)
         return max(log.commit_seq(), common_seq)
 
 
 def _log_findings(path: Path, end: int, violations: Iterable[BrokenRule]) -> dict[str, Any]:
-    messages = _messages(violation for violation in violations if violation.rule != RECEIPT and violation.seq <= end)
+    messages = _format_violations(
+        violation for violation in violations if violation.rule != RECEIPT and violation.seq <= end
+    )
     return {"data": str(path), "events": end, "violations": messages}
 
 
@@ -318,38 +322,40 @@ def _receipt_findings(
 ) -> dict[str, Any]:
     """Return the counts of saved results, and the ones that the logs contradict. `end` is the longest log's end."""
     contradictions = dict.fromkeys(violation for violation in violations if violation.rule == RECEIPT)
-    beyond_end = receipts_beyond(end, saved_results.seen)
-    refusals = outcomes.contradicting(saved_results.refusals, are_all=has_all_logs)
-    messages = _messages([*saved_results.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals])
-    return saved_results.counts() | {"beyond": len(beyond_end), "violations": messages}
+    beyond_end = find_receipts_beyond_log(end, saved_results.seen)
+    refusals = outcomes.find_contradicted_refusals(saved_results.refusals, are_all=has_all_logs)
+    messages = _format_violations(
+        [*saved_results.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals]
+    )
+    return saved_results.count_by_category() | {"beyond": len(beyond_end), "violations": messages}
 
 
-def _messages(violations: Iterable[BrokenRule]) -> list[str]:
+def _format_violations(violations: Iterable[BrokenRule]) -> list[str]:
     return [f"seq {seq}: {rule}: {message}" for seq, rule, message in violations]
 
 
-def first_difference(data_dirs: Sequence[Path]) -> int | None:
+def first_differing_seq(data_dirs: Sequence[Path]) -> int | None:
     """Return the sequence number of the first event, committed in all logs, at which they differ, or None."""
-    differences = [_first_difference(data_dirs[0], other_dir) for other_dir in data_dirs[1:]]
+    differences = [_bisect_first_difference(data_dirs[0], other_dir) for other_dir in data_dirs[1:]]
     return min((seq for seq in differences if seq is not None), default=None)
 
 
-def _first_difference(path: Path, other_path: Path) -> int | None:
+def _bisect_first_difference(path: Path, other_path: Path) -> int | None:
     """Find the first differing event by bisection. Hashes are chained, so all hashes after it differ too."""
-    with opened(path) as log, opened(other_path) as other_log:
+    with open_log_readonly(path) as log, open_log_readonly(other_path) as other_log:
 
-        def do_differ(seq: int) -> bool:
+        def logs_differ_at(seq: int) -> bool:
             return log.stamp_at(seq) != other_log.stamp_at(seq)
 
         end = min(log.commit_seq(), other_log.commit_seq())
-        if end == 0 or not do_differ(end):
+        if end == 0 or not logs_differ_at(end):
             return None
-        return 1 + bisect_left(range(1, end + 1), True, key=do_differ)
+        return 1 + bisect_left(range(1, end + 1), True, key=logs_differ_at)
 
 
 def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> None:
     for log in findings["logs"]:
-        _print_violations(f"{log['data']}: {count(log['events'], 'event')}", log["violations"])
+        _print_violations(f"{log['data']}: {format_count(log['events'], 'event')}", log["violations"])
     for message in not_here.values():
         click.echo(message)
     comparisons = [CheckpointComparison(**fields) for fields in findings.get("checkpoints", ())]
@@ -361,38 +367,40 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
     elif equal_to_seq and "differ_at_seq" not in findings:
         click.echo(f"logs equal up to seq {min(equal_to_seq, findings['compared_to_seq'])}")
     elif len(findings["logs"]) > 1:
-        click.echo(_comparison(findings))
+        click.echo(_describe_log_comparison(findings))
     elif findings["not_here"]:
         click.echo("the logs could not be compared")
     if (receipts := findings.get("receipts")) is not None:
         _print_violations(_receipts_summary(receipts), receipts["violations"])
         if receipts["beyond"] and findings["not_here"]:
             verb = "lies" if receipts["beyond"] == 1 else "lie"
-            click.echo(f"{count(receipts['beyond'], 'receipt')} {verb} beyond the logs that are here: not checked")
+            click.echo(
+                f"{format_count(receipts['beyond'], 'receipt')} {verb} beyond the logs that are here: not checked"
+            )
     warnings = findings.get("warnings", [])
     for warning in warnings[:VIOLATIONS_SHOWN_MAX]:
         click.echo(f"warning: {warning}")
     if len(warnings) > VIOLATIONS_SHOWN_MAX:
-        click.echo(f"{count(len(warnings), 'warning')} in all; -o json lists them")
+        click.echo(f"{format_count(len(warnings), 'warning')} in all; -o json lists them")
 
 
 def _receipts_summary(receipts: dict[str, Any]) -> str:
     """Return the summary line with the numbers of results checked and skipped."""
     kinds = {kind: receipts.get(kind, 0) for kind in ("accepted", "refused", "released", "closed", "settled")}
     breakdown = ", ".join(f"{number} {kind}" for kind, number in kinds.items() if number)
-    summary = f"{count(sum(kinds.values()), 'receipt')}{f' ({breakdown})' if breakdown else ''}"
+    summary = f"{format_count(sum(kinds.values()), 'receipt')}{f' ({breakdown})' if breakdown else ''}"
     if receipts["without_receipt"]:
-        summary += f" and {count(receipts['without_receipt'], 'refusal')} without one"
-    return f"{summary} checked, {count(receipts['passed_over'], 'other result')} skipped"
+        summary += f" and {format_count(receipts['without_receipt'], 'refusal')} without one"
+    return f"{summary} checked, {format_count(receipts['passed_over'], 'other result')} skipped"
 
 
 def _print_violations(heading: str, violations: list[str]) -> None:
-    click.echo(f"{heading}, {count(len(violations), 'violation') if violations else 'no violations'}")
+    click.echo(f"{heading}, {format_count(len(violations), 'violation') if violations else 'no violations'}")
     for violation in violations[:VIOLATIONS_SHOWN_MAX]:
         click.echo(f"  {violation}")
 
 
-def _comparison(findings: dict[str, Any]) -> str:
+def _describe_log_comparison(findings: dict[str, Any]) -> str:
     if not findings["logs_equal"]:
         return f"logs differ at seq {findings['differ_at_seq']}"
     compared_to_seq = findings["compared_to_seq"]

@@ -47,13 +47,13 @@ def is_backup(directory: Path) -> bool:
     return all(os.path.isfile(directory / name) for name in (COMPLETE, "aulario.toml"))  # false if unreadable
 
 
-def backup_containing(data_dir: Path) -> Path | None:
+def find_backup_of_log(data_dir: Path) -> Path | None:
     """Return the backup directory whose log is in `data_dir`, or None for any other data directory."""
     path = Path(os.path.realpath(data_dir))
     return path.parent if path.name == LOG and is_backup(path.parent) else None
 
 
-def read_marker(backup: Path) -> BackupCompletionMarker:
+def read_completion_marker(backup: Path) -> BackupCompletionMarker:
     """Read a backup's completion marker. Raise CommandExit if no backup to this directory has finished."""
     try:
         return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
@@ -63,7 +63,7 @@ def read_marker(backup: Path) -> BackupCompletionMarker:
 
 def read_backup_time(data_dir: Path) -> int | None:
     """Return the time in µs up to which a backup's log is complete. Return None for other logs and older backups."""
-    if (backup := backup_containing(data_dir)) is None:
+    if (backup := find_backup_of_log(data_dir)) is None:
         return None
     try:
         return int((backup / TIME).read_bytes())
@@ -71,11 +71,11 @@ def read_backup_time(data_dir: Path) -> int | None:
         return None
 
 
-def check_marker(data_dir: Path, log: EventLog) -> None:
+def check_backup_is_complete(data_dir: Path, log: EventLog) -> None:
     """Raise LogDamaged if the log belongs to a backup and lacks the last event that was backed up."""
-    if (backup := backup_containing(data_dir)) is None:
+    if (backup := find_backup_of_log(data_dir)) is None:
         return
-    marker = read_marker(backup)
+    marker = read_completion_marker(backup)
     batch_stamp = log.stamp_at(marker.seq)
     if marker.hash != ("" if batch_stamp is None else batch_stamp.hash.hex()):
         raise log_damaged_error(

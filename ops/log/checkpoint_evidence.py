@@ -19,9 +19,9 @@ from nodes.replication.signed_checkpoints.files import (
     history_path,
     read,
 )
-from ops.log.backup_directory import SIGNERS, backup_containing
-from ops.log.checkpoint_text import SavedCheckpoint, is_forged, read_saved
-from ops.log.reader import server_of
+from ops.log.backup_directory import SIGNERS, find_backup_of_log
+from ops.log.checkpoint_text import SavedCheckpoint, is_forged, read_saved_checkpoints
+from ops.log.reader import server_of_data_dir
 
 BESIDE = "beside it"
 NODES_MAX = 64
@@ -49,25 +49,25 @@ class CheckpointEvidence:
     keys: dict[str, list[bytes]] = field(default_factory=dict)
     against: dict[Path, list[SavedCheckpoint]] = field(default_factory=dict)
 
-    def is_genuine(self, signed_checkpoint: SignedCheckpoint) -> bool:
+    def is_signed_by_known_key(self, signed_checkpoint: SignedCheckpoint) -> bool:
         """Return whether a checkpoint is signed by a known key of its server."""
-        return self.key_of(signed_checkpoint) is not None
+        return self.find_signing_key(signed_checkpoint) is not None
 
-    def key_of(self, signed_checkpoint: SignedCheckpoint) -> bytes | None:
+    def find_signing_key(self, signed_checkpoint: SignedCheckpoint) -> bytes | None:
         """Return the known server key that signed a checkpoint, or None."""
         keys = self.keys.get(signed_checkpoint.checkpoint.node, ())
         return next((key for key in keys if is_signed_by(signed_checkpoint, [key])), None)
 
-    def genuine(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
+    def verified_checkpoints(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints signed by known keys, with their locations, in sequence order."""
         sorted_items = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
         return {
             signed_checkpoint: location
             for signed_checkpoint, location in sorted_items
-            if self.is_genuine(signed_checkpoint)
+            if self.is_signed_by_known_key(signed_checkpoint)
         }
 
-    def with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
+    def checkpoints_with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
         forged = {
             saved_checkpoint.signed
@@ -77,7 +77,7 @@ class CheckpointEvidence:
         return {
             signed_checkpoint: location
             for signed_checkpoint, location in self.held.items()
-            if signed_checkpoint not in forged and not self.is_genuine(signed_checkpoint)
+            if signed_checkpoint not in forged and not self.is_signed_by_known_key(signed_checkpoint)
         }
 
     def add(self, signed_checkpoints: Iterable[SignedCheckpoint], location: str) -> None:
@@ -88,7 +88,7 @@ class CheckpointEvidence:
                 locations.append(location)
 
 
-def evidence(
+def collect_checkpoint_evidence(
     data: Path, config: ClusterConfig | None, against: Sequence[Path] = (), keys: Sequence[PublicKeys] = ()
 ) -> CheckpointEvidence:
     """Collect all checkpoints on this machine for the log in `data`.
@@ -98,32 +98,32 @@ def evidence(
     file in `against` contains no checkpoints.
     """
     collected_evidence = CheckpointEvidence()
-    _add_keys(collected_evidence, data, config, keys)
-    _add_history(collected_evidence, data)
-    _add_heads(collected_evidence, data, BESIDE)
-    if config is not None and (own_server := server_of(data, config)) is not None:
+    _add_public_keys(collected_evidence, data, config, keys)
+    _add_own_checkpoints(collected_evidence, data)
+    _add_newest_checkpoints(collected_evidence, data, BESIDE)
+    if config is not None and (own_server := server_of_data_dir(data, config)) is not None:
         peer_directories = {f"server {server.name}": server.data for server in config.servers if server != own_server}
         if config.engine is None:
             peer_directories["the witness"] = config.witness.data
         for name, directory in peer_directories.items():
             if directory.is_dir():
-                _add_heads(collected_evidence, directory, f"kept by {name}")
+                _add_newest_checkpoints(collected_evidence, directory, f"kept by {name}")
             else:
                 collected_evidence.notes.append(f"the checkpoints kept by {name} are not on this host")
     for path in against:
-        collected_evidence.against[path] = read_saved(path)
+        collected_evidence.against[path] = read_saved_checkpoints(path)
         collected_evidence.add(
             [saved_checkpoint.signed for saved_checkpoint in collected_evidence.against[path]], str(path)
         )
     return collected_evidence
 
 
-def _add_keys(
+def _add_public_keys(
     collected_evidence: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]
 ) -> None:
     """Add the public keys for verifying checkpoints. Allow-list problems become notes if the cluster uses keys."""
     allowed_keys: tuple[PublicKeys, ...] = ()
-    if (backup := backup_containing(data)) is not None:
+    if (backup := find_backup_of_log(data)) is not None:
         if not keys:
             allowed_keys = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
         if allowed_keys:
@@ -139,7 +139,7 @@ def _add_keys(
             collected_evidence.keys.setdefault(public_keys.principal.name, []).append(public_keys.signing)
 
 
-def _add_history(collected_evidence: CheckpointEvidence, data: Path) -> None:
+def _add_own_checkpoints(collected_evidence: CheckpointEvidence, data: Path) -> None:
     """Add the log's own checkpoint file.
 
     An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.
@@ -149,7 +149,7 @@ def _add_history(collected_evidence: CheckpointEvidence, data: Path) -> None:
         records = collected_evidence.history = read(path, HISTORY_BYTES_MAX)
     except OSError as error:
         collected_evidence.is_history_read = False
-        collected_evidence.damaged.append(_unreadable(path, error))
+        collected_evidence.damaged.append(_unreadable_file_message(path, error))
         return
     if records is None:
         return
@@ -159,10 +159,10 @@ def _add_history(collected_evidence: CheckpointEvidence, data: Path) -> None:
     if path.stat().st_size - records.torn < RECORD_BYTES_MAX:
         collected_evidence.notes.append(f"{path} is torn at byte {records.torn}")
     else:
-        collected_evidence.damaged.append(_no_checkpoints(path, records.torn))
+        collected_evidence.damaged.append(_no_checkpoints_message(path, records.torn))
 
 
-def _add_heads(collected_evidence: CheckpointEvidence, directory: Path, location: str) -> None:
+def _add_newest_checkpoints(collected_evidence: CheckpointEvidence, directory: Path, location: str) -> None:
     """Add each server's newest checkpoints stored in `directory`.
 
     These files are replaced atomically, so an empty one counts as damaged.
@@ -172,24 +172,24 @@ def _add_heads(collected_evidence: CheckpointEvidence, directory: Path, location
     except FileNotFoundError:
         return
     except OSError as error:
-        collected_evidence.damaged.append(_unreadable(directory / HEADS_DIRECTORY, error))
+        collected_evidence.damaged.append(_unreadable_file_message(directory / HEADS_DIRECTORY, error))
         return
     for path in paths[:NODES_MAX]:
         try:
             records = read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            collected_evidence.damaged.append(_unreadable(path, error))
+            collected_evidence.damaged.append(_unreadable_file_message(path, error))
             continue
         if records is None:
             continue
         collected_evidence.add(records.signed, location)
         if records.torn is not None or not records.signed:
-            collected_evidence.damaged.append(_no_checkpoints(path, records.torn))
+            collected_evidence.damaged.append(_no_checkpoints_message(path, records.torn))
 
 
-def _no_checkpoints(path: Path, torn: int | None) -> str:
+def _no_checkpoints_message(path: Path, torn: int | None) -> str:
     return f"{path} is empty" if torn is None else f"{path} holds no checkpoints from byte {torn} on"
 
 
-def _unreadable(path: Path, error: OSError) -> str:
+def _unreadable_file_message(path: Path, error: OSError) -> str:
     return f"{path} cannot be read: {error.strerror}"

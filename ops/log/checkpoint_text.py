@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from es.errors import RemoteProtocolError
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
-from nodes.config.text_encoding import line_of, lines_in
+from nodes.config.text_encoding import error_line_number, lines_in
 from ops.terminal.exit_codes import USAGE, CommandExit
 
 FILE_BYTES_MAX: Final = 16 << 20
@@ -31,7 +31,7 @@ def is_forged(saved_checkpoint: SavedCheckpoint) -> bool:
     return saved_checkpoint.key is not None and not is_signed_by(saved_checkpoint.signed, [saved_checkpoint.key])
 
 
-def to_plain(signed_checkpoint: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
+def checkpoint_to_json(signed_checkpoint: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
     """Return a checkpoint as the JSON object that `aulario log checkpoint` prints."""
     checkpoint = signed_checkpoint.checkpoint
     return {
@@ -42,7 +42,7 @@ def to_plain(signed_checkpoint: SignedCheckpoint, key: bytes | None) -> dict[str
     }
 
 
-def read_saved(path: Path) -> list[SavedCheckpoint]:
+def read_saved_checkpoints(path: Path) -> list[SavedCheckpoint]:
     """Read the checkpoints in a file, one per line. Raise CommandExit with the number of the first invalid line."""
     try:
         with path.open("rb") as file:
@@ -50,14 +50,16 @@ def read_saved(path: Path) -> list[SavedCheckpoint]:
     except OSError as error:
         raise CommandExit(f"{path}: {error.strerror}", USAGE) from None
     except UnicodeDecodeError as error:
-        raise CommandExit(f"{path}: line {line_of(error)}: not UTF-8", USAGE) from None
-    checkpoints = [_parsed(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()]
+        raise CommandExit(f"{path}: line {error_line_number(error)}: not UTF-8", USAGE) from None
+    checkpoints = [
+        _parse_checkpoint_line(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()
+    ]
     if not checkpoints:
         raise CommandExit(f"{path} holds no checkpoint", USAGE)
     return checkpoints
 
 
-def _parsed(path: Path, number: int, line: str) -> SavedCheckpoint:
+def _parse_checkpoint_line(path: Path, number: int, line: str) -> SavedCheckpoint:
     try:
         json_object = json.loads(line)
         *fields, signature = (json_object[name] for name in _FIELDS)

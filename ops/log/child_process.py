@@ -13,7 +13,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, BinaryIO, NoReturn, TypeAlias
 
-from nodes.process.forked_child import detach_from
+from nodes.process.forked_child import detach_from_parent
 
 Send: TypeAlias = Callable[[Any], None]
 
@@ -37,7 +37,7 @@ class ForkedChild:
             self._pid = os.fork()
             if self._pid == 0:
                 self._pipe.close()
-                _run_and_exit(partial(_run_detached, run, parent_pid, write_end) if detached else run, sender)
+                _run_and_exit(partial(_detach_and_run, run, parent_pid, write_end) if detached else run, sender)
 
     def receive(self) -> Any:
         """Return the next message. Raise EOFError if the child has exited."""
@@ -89,8 +89,8 @@ def _run_with_connection(run: Callable[[Send], None], connection: Any) -> None:
     run(connection.send)
 
 
-def _run_detached(run: Callable[[Send], None], parent_pid: int, pipe_descriptor: int, send: Send) -> None:
-    detach_from(parent_pid, keep=pipe_descriptor)
+def _detach_and_run(run: Callable[[Send], None], parent_pid: int, pipe_descriptor: int, send: Send) -> None:
+    detach_from_parent(parent_pid, keep=pipe_descriptor)
     gc.freeze()  # collect the child's own garbage, but never finalize an object of the parent
     gc.enable()
     run(send)
@@ -99,7 +99,7 @@ def _run_detached(run: Callable[[Send], None], parent_pid: int, pipe_descriptor:
 def _run_and_exit(run: Callable[[Send], None], pipe: BinaryIO) -> NoReturn:
     exit_code = 1
     try:
-        run(partial(_send, pipe))
+        run(partial(_send_pickled, pipe))
         exit_code = 0
     except Exception:  # noqa: BLE001 - mimic the interpreter's handling of uncaught exceptions
         traceback.print_exc()
@@ -110,7 +110,7 @@ def _run_and_exit(run: Callable[[Send], None], pipe: BinaryIO) -> NoReturn:
             os._exit(exit_code)  # never return into the parent's code
 
 
-def _send(pipe: BinaryIO, message: Any) -> None:
+def _send_pickled(pipe: BinaryIO, message: Any) -> None:
     pipe.write(pickle.dumps(message))  # pickled first, so that a failure leaves no partial message in the pipe
     pipe.flush()
 

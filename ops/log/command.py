@@ -17,16 +17,16 @@ from es.codec import Batch
 from es.log.base import EMPTY
 from es.log.chain_rules import head_of
 from ops.log import event_summaries
-from ops.log.event_table import follow_events, print_events
+from ops.log.event_table import print_events, print_events_as_they_arrive
 from ops.log.follow import LogTailer
-from ops.log.most_recent_log import LogSource, log_options, log_options_without_argument, longest_log
-from ops.log.reader import LOG_DIRECTORY, committed, end_of_reading, is_standalone_log, opened
-from ops.log.subprocess_reader import all_from_child
+from ops.log.most_recent_log import LogSource, log_options, log_options_without_argument, select_log_source
+from ops.log.reader import LOG_DIRECTORY, committed_batches, is_standalone_log, last_seq_to_read, open_log_readonly
+from ops.log.subprocess_reader import iterate_in_child_process
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, Command
-from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows
-from ops.terminal.streams import rest
+from ops.terminal.output import CSV, JSON, TABLE, format_csv, json_encoder, output_option, print_rows
+from ops.terminal.streams import sleep_while_stdout_open
 from ops.terminal.wrapping import echo
 from projections.rooms.history.export import EventExporter, Row
 
@@ -79,22 +79,24 @@ def tail(cluster: ClusterOptions, lines: int, follow: bool, output: str) -> None
       aulario log tail -n 20
       aulario log tail cluster/server-a --follow -o json
     """
-    with _chosen_log(cluster) as source:
-        read = partial(_tail, source, lines, follow)
+    with _choose_log_and_warn(cluster) as source:
+        read = partial(_read_latest_events, source, lines, follow)
         if output != TABLE:
-            _print_text(source.data_dir, partial(read, _rows), output)
+            _print_as_json_or_csv(source.data_dir, partial(read, _export_batch_rows), output)
             return
-        chunks = _while_stdout_open(all_from_child(source.data_dir, partial(read, event_summaries.with_calendars)))
+        chunks = _yield_while_stdout_open(
+            iterate_in_child_process(source.data_dir, partial(read, event_summaries.export_events_with_calendars))
+        )
         if follow:
-            follow_events(source.data_dir, chunks)
+            print_events_as_they_arrive(source.data_dir, chunks)
         else:
             print_events(source.data_dir, list(chain.from_iterable(chunks)))
 
 
-def _event_range_arguments(command: Command) -> Command:
+def _add_event_range_arguments(command: Command) -> Command:
     """Add the arguments [DATA_DIR] SEQ [LAST_SEQ], which click cannot parse because the first is optional."""
 
-    def run(*, arguments: tuple[str, ...], **options: Any) -> Any:
+    def call_with_event_range(*, arguments: tuple[str, ...], **options: Any) -> Any:
         first, *others = arguments
         has_data_dir = not first.isdecimal() or (bool(others) and is_standalone_log(Path(first)))
         numbers = others if has_data_dir else arguments
@@ -104,13 +106,13 @@ def _event_range_arguments(command: Command) -> Command:
         data_dir = LOG_DIRECTORY.convert(first, None, click.get_current_context()) if has_data_dir else None
         return command(data_dir=data_dir, seq=seqs[0], last_seq=seqs[-1], **options)
 
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_with_event_range, command)
     argument = click.argument("arguments", nargs=-1, required=True, metavar="[DATA_DIR] SEQ [LAST_SEQ]")
     return argument(wrapper)  # type: ignore[no-any-return]
 
 
 @log.command()
-@_event_range_arguments
+@_add_event_range_arguments
 @log_options_without_argument
 @output_option(JSON, TABLE, CSV)
 def show(cluster: ClusterOptions, seq: int, last_seq: int, output: str) -> None:
@@ -123,13 +125,15 @@ def show(cluster: ClusterOptions, seq: int, last_seq: int, output: str) -> None:
     """
     if last_seq < seq:
         raise click.UsageError(f"LAST_SEQ {last_seq} is before SEQ {seq}")
-    with _chosen_log(cluster) as source:
-        read = partial(_between, source, seq, last_seq)
+    with _choose_log_and_warn(cluster) as source:
+        read = partial(_read_event_range, source, seq, last_seq)
         if output == TABLE:
-            chunks = all_from_child(source.data_dir, partial(read, event_summaries.with_calendars))
+            chunks = iterate_in_child_process(
+                source.data_dir, partial(read, event_summaries.export_events_with_calendars)
+            )
             print_events(source.data_dir, list(chain.from_iterable(chunks)))
         else:
-            _print_text(source.data_dir, partial(read, _rows), output)
+            _print_as_json_or_csv(source.data_dir, partial(read, _export_batch_rows), output)
 
 
 @log.command()
@@ -148,8 +152,8 @@ def export(cluster: ClusterOptions, output: str) -> None:
       aulario log export -o json > events.jsonl
       aulario log export cluster/server-b -o csv > events.csv
     """
-    with _chosen_log(cluster) as source:
-        _print_text(source.data_dir, partial(_between, source, 1, None, _rows), output)
+    with _choose_log_and_warn(cluster) as source:
+        _print_as_json_or_csv(source.data_dir, partial(_read_event_range, source, 1, None, _export_batch_rows), output)
 
 
 log.add_command(verify)
@@ -157,25 +161,27 @@ log.add_command(checkpoint)
 
 
 @contextmanager
-def _chosen_log(cluster: ClusterOptions) -> Iterator[LogSource]:
-    """Choose the log as `longest_log` does. Warn if the user asked for the cluster's log and it may be incomplete."""
-    with longest_log(cluster) as source:
+def _choose_log_and_warn(cluster: ClusterOptions) -> Iterator[LogSource]:
+    """Choose the log as `select_log_source` does. Warn if the user asked for the cluster's log and it may be incomplete."""
+    with select_log_source(cluster) as source:
         if cluster.data_dir is None and source.note:
             echo(f"from the log in {source.data_dir}; {source.note}", err=True)
         yield source
 
 
-def _tail(source: LogSource, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
+def _read_latest_events(
+    source: LogSource, lines: int, follow: bool, convert: _Convert[_Event]
+) -> Iterator[Sequence[_Event] | None]:
     """Yield the log's most recent committed events in chunks.
 
     With `follow`, keep yielding new events as they are committed. None is yielded at every poll, so that the caller can
     check whether stdout is still open.
     """
     exporter = EventExporter()
-    with opened(source.data_dir) as log:
-        commit_seq = end_of_reading(log, source.held)
-        batches = committed(log, commit_seq=commit_seq)
-        events = tuple(_events(exporter, batches, commit_seq - lines + 1, convert))
+    with open_log_readonly(source.data_dir) as log:
+        commit_seq = last_seq_to_read(log, source.held)
+        batches = committed_batches(log, commit_seq=commit_seq)
+        events = tuple(_convert_events(exporter, batches, commit_seq - lines + 1, convert))
         last_batch = log.batch_at(commit_seq)
     if not follow:
         yield events
@@ -190,22 +196,22 @@ def _tail(source: LogSource, lines: int, follow: bool, convert: _Convert[_Event]
         while True:
             time.sleep(FOLLOW_POLL_S)
             yield None
-            for batch in chain.from_iterable(tailer.news() for tailer in tailers):
+            for batch in chain.from_iterable(tailer.read_new_batches() for tailer in tailers):
                 if batch.last_seq > commit_seq:  # otherwise another replica had it first
                     commit_seq = batch.last_seq
                     yield tuple(convert(exporter, batch))
 
 
-def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
+def _yield_while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
     """Pass on chunks of output. At each None, raise StdoutWriteFailed if stdout's reader has closed it."""
     for chunk in chunks:
         if chunk is None:
-            rest(0)
+            sleep_while_stdout_open(0)
         else:
             yield chunk
 
 
-def _between(
+def _read_event_range(
     source: LogSource, first_seq: int, last_seq: int | None, convert: _Convert[_Event]
 ) -> Iterator[Sequence[_Event]]:
     """Yield the committed events from `first_seq` to `last_seq` (None for the end) in chunks.
@@ -214,19 +220,21 @@ def _between(
     beyond the commit point.
     """
     data_dir = source.data_dir
-    with opened(data_dir) as log:
-        commit_seq = end_of_reading(log, source.held)
+    with open_log_readonly(data_dir) as log:
+        commit_seq = last_seq_to_read(log, source.held)
         if last_seq is not None and last_seq > commit_seq:
             raise CommandExit(
                 f"there is no event {last_seq}: the log in {data_dir} is committed up to seq {commit_seq}", USAGE
             )
         number = None if last_seq is None else last_seq - first_seq + 1
-        events = islice(_events(EventExporter(), committed(log, commit_seq=commit_seq), first_seq, convert), number)
+        events = islice(
+            _convert_events(EventExporter(), committed_batches(log, commit_seq=commit_seq), first_seq, convert), number
+        )
         while chunk := tuple(islice(events, PORTION_EVENTS)):
             yield chunk
 
 
-def _events(
+def _convert_events(
     exporter: EventExporter, batches: Iterable[Batch], first_seq: int, convert: _Convert[_Event]
 ) -> Iterator[_Event]:
     """Yield the events from `first_seq` on, converted by `convert`."""
@@ -237,23 +245,23 @@ def _events(
             yield from islice(convert(exporter, batch), max(0, first_seq - batch.first_seq), None)
 
 
-def _print_text(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None]], output: str) -> None:
+def _print_as_json_or_csv(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None]], output: str) -> None:
     """Print the events that `read` yields as JSON or CSV. Both reading and formatting run in a child process."""
 
-    def texts() -> Iterator[str | None]:
-        text_of = csv_text if output == CSV else _json_lines
+    def formatted_chunks() -> Iterator[str | None]:
+        text_of = format_csv if output == CSV else _format_json_lines
         return (None if rows is None else text_of(rows) for rows in read())
 
     print_rows((), COLUMNS, output)  # prints only the CSV header
-    sys.stdout.writelines(_while_stdout_open(all_from_child(data_dir, texts)))
+    sys.stdout.writelines(_yield_while_stdout_open(iterate_in_child_process(data_dir, formatted_chunks)))
     sys.stdout.flush()
 
 
-def _rows(exporter: EventExporter, batch: Batch) -> Iterator[Row]:
+def _export_batch_rows(exporter: EventExporter, batch: Batch) -> Iterator[Row]:
     return exporter.rows(batch, json_encoder())
 
 
-def _json_lines(rows: Iterable[Row]) -> str:
+def _format_json_lines(rows: Iterable[Row]) -> str:
     encode = json_encoder()
     return "".join(
         f'{{"seq": {seq}, "epoch": {epoch}, "ts": {ts_us}, "actor": {encode(actor)}, "type": {encode(type_)}, '

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Final, TypeVar
 
 from es.errors import LogError
-from ops.log.most_recent_log import from_longest_log
+from ops.log.most_recent_log import query_longest_log
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from projections.rooms.history.store import RequestHistory
@@ -20,16 +20,16 @@ POLL_S: Final = 0.1
 _Result = TypeVar("_Result")
 
 
-def read_after(cluster: ClusterOptions, seq: int, read: Callable[[RequestHistory], _Result]) -> _Result | None:
+def read_once_committed(cluster: ClusterOptions, seq: int, read: Callable[[RequestHistory], _Result]) -> _Result | None:
     """Return `read(history)` once the history includes event `seq`, or None if no local log does so in time."""
 
-    def if_complete(history: RequestHistory) -> tuple[_Result] | None:
+    def read_if_seq_reached(history: RequestHistory) -> tuple[_Result] | None:
         return (read(history),) if history.seq >= seq else None
 
     deadline_s = time.monotonic() + LOG_WAIT_S
     while True:
         try:
-            result = from_longest_log(cluster, RequestHistory(), if_complete, quiet=True)
+            result = query_longest_log(cluster, RequestHistory(), read_if_seq_reached, quiet=True)
         except (CommandExit, LogError, OSError):
             return None
         if result is not None or time.monotonic() >= deadline_s:

@@ -13,13 +13,13 @@ from es.codec import Batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
-from ops.log.reader import committed, opened
-from ops.log.subprocess_reader import from_child
+from ops.log.reader import committed_batches, open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
 
 BATCHES_AT_ONCE: Final = 1_000
 
 
-def append_committed(log: LmdbLog, batches: Iterator[Batch]) -> None:
+def append_committed_batches(log: LmdbLog, batches: Iterator[Batch]) -> None:
     while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
         log.write(LogWrite(chunk, commit_seq=chunk[-1].last_seq))
 
@@ -27,10 +27,10 @@ def append_committed(log: LmdbLog, batches: Iterator[Batch]) -> None:
 def restore_log(source: Path, config: ClusterConfig, end_seq: int | None = None) -> None:
     """Create the preferred server's log, with a new incarnation and the events of `source` up to `end_seq`."""
 
-    def copy() -> None:
+    def copy_events() -> None:
         identity = NodeIdentity(config.cluster_id, config.preferred, secrets.token_hex(8))
         data = config.server(config.preferred).data
-        with opened(source) as log, closing(LmdbLog.create(data, identity)) as restored:
-            append_committed(restored, committed(log, commit_seq=end_seq))
+        with open_log_readonly(source) as log, closing(LmdbLog.create(data, identity)) as restored:
+            append_committed_batches(restored, committed_batches(log, commit_seq=end_seq))
 
-    from_child(source, copy)
+    call_in_child_process(source, copy_events)

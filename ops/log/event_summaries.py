@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from es.codec import Batch
-from ops.terminal.output import count, in_a_row, time_text
-from ops.terminal.time_zone import local
-from ops.text.room_ranges import shortened
+from ops.terminal.output import format_count, format_timestamp, join_names
+from ops.terminal.time_zone import local_datetime
+from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import hours_in_short, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
@@ -27,14 +27,14 @@ Transaction = tuple[int, str]
 """A faculty id and a transaction id. Two faculties may use the same transaction id."""
 
 
-def with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, Any]]:
+def export_events_with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, Any]]:
     """Yield a batch's exported events, each with the dates of its term under `calendar`."""
-    for event in exporter.feed(batch):
+    for event in exporter.export_batch(batch):
         term = event["body"].get("term") if isinstance(event["body"], dict) else None
         yield event | {"calendar": exporter.calendars.get(term) if isinstance(term, str) else None}
 
 
-def row(event: Mapping[str, Any]) -> dict[str, Any]:
+def event_row(event: Mapping[str, Any]) -> dict[str, Any]:
     """Return the table row for an event.
 
     A catalog is reduced to its number of rooms; `log show` prints the details. Bodies of other applications' events
@@ -43,31 +43,33 @@ def row(event: Mapping[str, Any]) -> dict[str, Any]:
     body, calendar = event["body"], event.get("calendar")
     return {
         "seq": event["seq"],
-        "time": local(event["ts"]).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3],
+        "time": local_datetime(event["ts"]).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3],
         "epoch": event["epoch"],
         "actor": event["actor"],
         "type": event["type"],
-        "what": " ".join(_words(body, calendar)) if isinstance(body, dict) else json.dumps(body, ensure_ascii=False),
+        "what": " ".join(_describe_fields(body, calendar))
+        if isinstance(body, dict)
+        else json.dumps(body, ensure_ascii=False),
     }
 
 
-def brief_row(
+def brief_event_row(
     event: Mapping[str, Any], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
 ) -> dict[str, Any]:
     """Return an event's row for a terminal, where a request is reduced to its id, course, times and rooms."""
-    cells = row(event) | {"time": time_text(event["ts"])}
+    cells = event_row(event) | {"time": format_timestamp(event["ts"])}
     body, calendar = event["body"], event.get("calendar")
     if not isinstance(body, dict):
         return cells
     if "asked" in body:
-        request = ", ".join([_request(body), *_person(body)])
+        request = ", ".join([_describe_request(body), *_describe_person(body)])
         return cells | {"what": f"{short_ids[body['transaction_id']]} {request}"}
-    subject = _subject(transactions_of(event), short_ids, courses)
-    details = ", ".join(_words(_brief_fields(body), calendar))
+    subject = _describe_subject(event_transactions(event), short_ids, courses)
+    details = ", ".join(_describe_fields(_brief_fields(body), calendar))
     return cells | {"what": ": ".join(filter(None, (subject, details)))}
 
 
-def transactions_of(event: Mapping[str, Any]) -> list[Transaction]:
+def event_transactions(event: Mapping[str, Any]) -> list[Transaction]:
     """Return the transactions that an event concerns. A correction may concern several."""
     body = event["body"]
     if not isinstance(body, dict):
@@ -77,17 +79,19 @@ def transactions_of(event: Mapping[str, Any]) -> list[Transaction]:
     return list(dict.fromkeys(transactions))
 
 
-def courses_in(events: Iterable[Mapping[str, Any]]) -> dict[Transaction, str]:
+def courses_by_transaction(events: Iterable[Mapping[str, Any]]) -> dict[Transaction, str]:
     """Return the course of each transaction that has a Reserved or Denied event among `events`."""
     courses = {}
     for event in events:
         body = event["body"]
         if isinstance(body, dict) and "asked" in body:
-            courses[body["faculty_id"], body["transaction_id"]] = _course(body)
+            courses[body["faculty_id"], body["transaction_id"]] = _course_name(body)
     return courses
 
 
-def _subject(transactions: list[Transaction], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]) -> str:
+def _describe_subject(
+    transactions: list[Transaction], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
+) -> str:
     if not transactions:
         return ""
     first, *others = transactions
@@ -108,25 +112,27 @@ def _brief_fields(body: Mapping[str, Any]) -> dict[str, Any]:
     return fields
 
 
-def _course(body: Mapping[str, Any]) -> str:
+def _course_name(body: Mapping[str, Any]) -> str:
     return f"{body['program']} {body.get('group') or ''}".rstrip()
 
 
-def _request(body: Mapping[str, Any]) -> str:
+def _describe_request(body: Mapping[str, Any]) -> str:
     """Describe a Reserved or Denied event."""
-    parts = [_course(body)]
-    parts += _meeting_times(body)
-    rooms = shortened([room for name in ROOM_LISTS for room in body.get(name, ())])
-    requested_counts = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]
+    parts = [_course_name(body)]
+    parts += _describe_meeting_times(body)
+    rooms = abbreviate_room_ids([room for name in ROOM_LISTS for room in body.get(name, ())])
+    requested_counts = [
+        format_count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number
+    ]
     if not rooms and body.get("hours") and requested_counts == ["1 classroom"]:
         return ", ".join(parts)  # a denied section, for which the number of rooms goes without saying
     return f"{', '.join(parts)}: {rooms or 'requested ' + ' and '.join(requested_counts)}"
 
 
-def _meeting_times(body: Mapping[str, Any]) -> list[str]:
+def _describe_meeting_times(body: Mapping[str, Any]) -> list[str]:
     if dates := body.get("dates"):
         return [dates[0] if len(dates) == 1 else f"{len(dates)} dates from {dates[0].split()[0]}"]
-    parts = [hours_in_short(hours_of(body["hours"]))] if body.get("hours") else []
+    parts = [format_hours_compactly(parse_meeting_times(body["hours"]))] if body.get("hours") else []
     first, last = body.get("first") or body.get("since"), body.get("last")
     if days := " ".join(f"{word} {day}" for word, day in (("from", first), ("until", last)) if day):
         parts.append(days)
@@ -135,44 +141,44 @@ def _meeting_times(body: Mapping[str, Any]) -> list[str]:
     return parts
 
 
-def _person(body: Mapping[str, Any]) -> list[str]:
+def _describe_person(body: Mapping[str, Any]) -> list[str]:
     name = body.get("attribution", {}).get("name")
     return [f"by {name}"] if name else []
 
 
-def _words(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
+def _describe_fields(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
     omitted_fields = OMITTED_FIELDS
     if "since" in body:  # a release's periods repeat its day
         omitted_fields |= {"at"}
     if body.keys() & {"schedule", "skips_breaks"}:  # its weeks alone do not give the dates of such a request
         calendar = None
-    words = _person(body)
+    words = _describe_person(body)
     for name, value in body.items():
         if not value or name in omitted_fields:
             continue
         if name in _ITEM_WORDS:
             words += (_ITEM_WORDS[name](item, calendar) for item in value)
         elif name == "weeks" and calendar is not None:
-            words.append(f"weeks {in_a_row(value)} ({_when([body], calendar)})")
+            words.append(f"weeks {join_names(value)} ({_describe_periods([body], calendar)})")
         elif name == "at":
-            words.append(f"only {_when(value, calendar)}")
+            words.append(f"only {_describe_periods(value, calendar)}")
         else:
-            words.append(_field(name, value))
+            words.append(_describe_field(name, value))
     return words
 
 
-def _field(name: str, value: Any) -> str:
+def _describe_field(name: str, value: Any) -> str:
     match name, value:
         case "rooms", list():
             return f"{len(value)} rooms"
         case _, list() if name in ROOM_LISTS:
-            return f"{name} {shortened(value)}"
+            return f"{name} {abbreviate_room_ids(value)}"
         case "deadline", _:
-            return f"until {local(value):%H:%M:%S}"
+            return f"until {local_datetime(value):%H:%M:%S}"
         case "expires_us", _:
-            return f"until {time_text(value)}" if value < _YEAR_9999_US else "without expiry"
+            return f"until {format_timestamp(value)}" if value < _YEAR_9999_US else "without expiry"
         case "faculties", _:
-            return f"faculties {in_a_row([f'{faculty_id} {faculty}' for faculty_id, faculty in value])}"
+            return f"faculties {join_names([f'{faculty_id} {faculty}' for faculty_id, faculty in value])}"
         case "faculty_ids", _:
             return f"faculties {' '.join(map(str, value))}"
         case "asked", _:
@@ -186,32 +192,34 @@ def _field(name: str, value: Any) -> str:
         case _, dict():
             return f"{name} {', '.join(f'{key}={text}' for key, text in value.items())}"
         case _, list() | tuple():
-            return f"{name} {in_a_row(value)}"
+            return f"{name} {join_names(value)}"
     return f"{name} {value}"
 
 
-def _closure(closure: Mapping[str, Any], calendar: TermCalendar | None) -> str:
-    return f"{closure['room']} {'closed' if closure['closed'] else 'open'} {_when([closure], calendar)}"
+def _describe_closure(closure: Mapping[str, Any], calendar: TermCalendar | None) -> str:
+    return f"{closure['room']} {'closed' if closure['closed'] else 'open'} {_describe_periods([closure], calendar)}"
 
 
-def _change(change: Mapping[str, Any], calendar: TermCalendar | None) -> str:
+def _describe_room_change(change: Mapping[str, Any], calendar: TermCalendar | None) -> str:
     text = f"{change['room'] or 'no room'} {'given back' if change['to'] is None else 'to ' + change['to']}"
-    return f"{text} ({_when([change], calendar)})" if change.keys() & {"hours", "weeks"} else text
+    return f"{text} ({_describe_periods([change], calendar)})" if change.keys() & {"hours", "weeks"} else text
 
 
-def _when(periods: Iterable[Mapping[str, Any]], calendar: TermCalendar | None) -> str:
+def _describe_periods(periods: Iterable[Mapping[str, Any]], calendar: TermCalendar | None) -> str:
     """Describe exported hours and weeks, with dates if the term has any."""
     from ops.text.dates import meetings_in_words
-    from ops.text.translations import texts_of
+    from ops.text.translations import get_translations
 
-    times = Times.during((hours_of(period.get("hours", ())), weeks_of(period.get("weeks", ()))) for period in periods)
-    return meetings_in_words(DatedTimes(times, (), calendar), texts_of("en")) or "the whole term"
+    times = Times.during(
+        (parse_meeting_times(period.get("hours", ())), parse_week_ranges(period.get("weeks", ()))) for period in periods
+    )
+    return meetings_in_words(DatedTimes(times, (), calendar), get_translations("en")) or "the whole term"
 
 
 _ITEM_WORDS: Final[Mapping[str, Callable[[Any, TermCalendar | None], str]]] = {
-    "changes": _change,
-    "closures": _closure,
-    "amendments": lambda amendment, calendar: f"amended {' '.join(_words(amendment, calendar))}",
+    "changes": _describe_room_change,
+    "closures": _describe_closure,
+    "amendments": lambda amendment, calendar: f"amended {' '.join(_describe_fields(amendment, calendar))}",
     "dismissed": lambda request, _: f"dismissed tx {request['transaction_id']}",
     "earlier_seats": lambda step, _: f"{step[1]} seats before {step[0]}",
     "pauses": lambda pause, _: f"break {pause['first']}..{pause['last']} {pause['name']}",

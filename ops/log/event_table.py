@@ -7,11 +7,18 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from ops.log.event_summaries import COLUMNS, Transaction, brief_row, courses_in, row, transactions_of
-from ops.log.reader import committed, opened
-from ops.log.subprocess_reader import from_child
-from ops.terminal.abbreviations import short_ids
-from ops.terminal.grid import aligned_lines, line_width, print_header, write_lines
+from ops.log.event_summaries import (
+    COLUMNS,
+    Transaction,
+    brief_event_row,
+    courses_by_transaction,
+    event_row,
+    event_transactions,
+)
+from ops.log.reader import committed_batches, open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
+from ops.terminal.abbreviations import abbreviate_ids
+from ops.terminal.grid import align_row_lines, line_width, print_header, write_lines
 from ops.terminal.listing import COLUMN_WIDTH_MIN, fit_cell, print_listing
 from ops.terminal.output import TABLE, cell_text, print_rows
 from ops.terminal.time_zone import zone_name
@@ -31,19 +38,23 @@ def print_events(data_dir: Path, events: Sequence[Event]) -> None:
     """Print events of the log in `data_dir`: summarized in a terminal, and otherwise in full."""
     time_heading = f"time ({zone_name()})"
     if terminal_width() is None:
-        print_rows(map(row, events), COLUMNS, TABLE, headings={"time": time_heading})
+        print_rows(map(event_row, events), COLUMNS, TABLE, headings={"time": time_heading})
         return
     shown_ids = _transaction_ids(events)
-    ids = from_child(data_dir, lambda: short_ids(shown_ids, _ids_in_log(data_dir))) if shown_ids else {}
-    courses = _courses(data_dir, events)
-    rows = [brief_row(event, ids, courses) for event in events]
+    ids = (
+        call_in_child_process(data_dir, lambda: abbreviate_ids(shown_ids, _read_transaction_ids(data_dir)))
+        if shown_ids
+        else {}
+    )
+    courses = _look_up_courses(data_dir, events)
+    rows = [brief_event_row(event, ids, courses) for event in events]
     for cells in rows:
         cells[time_heading] = cells["time"]
     columns = [time_heading if name == "time" else name for name in COLUMNS]
     print_listing(rows, columns, keep=("seq", time_heading, "type", "what"), optional=("actor", "epoch"))
 
 
-def follow_events(data_dir: Path, chunks: Iterable[Sequence[Event]]) -> None:
+def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]]) -> None:
     """Print each chunk of events as it arrives. A terminal gets another header only if the columns change."""
     width = terminal_width()
     if width is None:
@@ -53,23 +64,23 @@ def follow_events(data_dir: Path, chunks: Iterable[Sequence[Event]]) -> None:
     columns: dict[str, int] = {}
     courses: OrderedDict[Transaction, str] = OrderedDict()
     for events in chunks:
-        needed_columns = _follow_columns(events[-1]["seq"] if events else 0, width)
+        needed_columns = _follow_mode_column_widths(events[-1]["seq"] if events else 0, width)
         if needed_columns != columns:
             columns, widths = needed_columns, list(needed_columns.values())
-            print_header(aligned_lines([[name] for name in columns], widths), width)
+            print_header(align_row_lines([[name] for name in columns], widths), width)
         # Searching the whole log for every batch would be too slow. A prefix that is ambiguous is refused when used.
-        ids = short_ids(_transaction_ids(events), ())
-        courses.update(courses_in(events))
+        ids = abbreviate_ids(_transaction_ids(events), ())
+        courses.update(courses_by_transaction(events))
         for event in events:
-            cells = brief_row(event, ids, courses)
+            cells = brief_event_row(event, ids, courses)
             cells["time"] = cells["time"].partition(" ")[2]
             wrapped_cells = [fit_cell(cell_text(cells[name]), columns[name])[0] for name in columns]
-            write_lines(aligned_lines(wrapped_cells, widths))
+            write_lines(align_row_lines(wrapped_cells, widths))
         while len(courses) > FOLLOW_COURSES_MAX:
             courses.popitem(last=False)
 
 
-def _follow_columns(last_seq: int, width: int) -> dict[str, int]:
+def _follow_mode_column_widths(last_seq: int, width: int) -> dict[str, int]:
     """Return the width of each column of `--follow` for the events up to `last_seq`."""
     columns = FOLLOW_WIDTHS | {"seq": max(FOLLOW_WIDTHS["seq"], len(str(last_seq)))}
     remaining_width = width - line_width([*columns.values(), 0])
@@ -77,35 +88,41 @@ def _follow_columns(last_seq: int, width: int) -> dict[str, int]:
 
 
 def _transaction_ids(events: Iterable[Event]) -> list[str]:
-    return [transaction_id for event in events for _, transaction_id in transactions_of(event)]
+    return [transaction_id for event in events for _, transaction_id in event_transactions(event)]
 
 
-def _courses(data_dir: Path, events: Sequence[Event]) -> dict[Transaction, str]:
+def _look_up_courses(data_dir: Path, events: Sequence[Event]) -> dict[Transaction, str]:
     """Return the course of each transaction in `events`. Earlier requests are looked up in the log."""
-    courses = courses_in(events)
-    missing_transactions = {transaction for event in events for transaction in transactions_of(event)} - courses.keys()
+    courses = courses_by_transaction(events)
+    missing_transactions = {
+        transaction for event in events for transaction in event_transactions(event)
+    } - courses.keys()
     if not missing_transactions:
         return courses
     return (
-        from_child(data_dir, lambda: courses_in(_events_of(data_dir, missing_transactions, events[0]["seq"]))) | courses
+        call_in_child_process(
+            data_dir,
+            lambda: courses_by_transaction(_read_transaction_events(data_dir, missing_transactions, events[0]["seq"])),
+        )
+        | courses
     )
 
 
-def _events_of(data_dir: Path, transactions: Iterable[Transaction], before_seq: int) -> Iterator[Event]:
+def _read_transaction_events(data_dir: Path, transactions: Iterable[Transaction], before_seq: int) -> Iterator[Event]:
     """Yield the events of those batches before `before_seq` that contain any of the transactions."""
     request_ids = {request_id_of(transaction_id) for _, transaction_id in transactions}
     exporter = EventExporter()
-    with opened(data_dir) as log:
+    with open_log_readonly(data_dir) as log:
         for batch in log.batches():  # every event before a committed one is committed
             if batch.first_seq >= before_seq:
                 return
             if any(entry.request_id in request_ids for entry in batch.entries):
-                yield from exporter.feed(batch)
+                yield from exporter.export_batch(batch)
             else:
                 exporter.skip(batch)
 
 
-def _ids_in_log(data_dir: Path) -> Iterator[str]:
-    with opened(data_dir) as log:
-        for batch in committed(log):
+def _read_transaction_ids(data_dir: Path) -> Iterator[str]:
+    with open_log_readonly(data_dir) as log:
+        for batch in committed_batches(log):
             yield from (transaction_id_of(entry.request_id) for entry in batch.entries if entry.request_id)

@@ -12,7 +12,7 @@ from es.errors import LogMissing, WrongCluster
 from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from ops.log.reader import committed
+from ops.log.reader import committed_batches
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
@@ -57,40 +57,40 @@ class LogTailer:
     ) -> None:
         """Open the log; `clock` returns seconds. Raise LogError or PermissionError."""
         self._data_dir = data_dir
-        self._notify = notify
+        self._print_notice = notify
         self._clock = clock
-        self._head = after
-        self._gone_since_s: float | None = None
-        # Record the inode before opening the file, so that the next call of `news` detects a replacement in between.
+        self._last_read_head = after
+        self._missing_since_s: float | None = None
+        # Record the inode before opening the file, so that the next call of `read_new_batches` detects a replacement in between.
         # An inode is not reused while its file is open.
-        self._file, _ = _file_in(data_dir)
+        self._file_id, _ = _log_file_id_and_mtime(data_dir)
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
         self.known_committed: CommittedEvent | None = None
         """Set this to read up to an event before the server has stored its commit point."""
-        self._read: tuple[int, int, CommittedEvent | None] | None = None
+        self._state_at_last_read: tuple[int, int, CommittedEvent | None] | None = None
         """The file's modification time, its newest readable write and `known_committed` before the last full read.
 
         The time only detects a file that was overwritten in place. It changes before a commit is readable.
         """
-        self._identity = self._log.identity
+        self._log_identity = self._log.identity
 
-    def news(self) -> Iterator[Batch]:
+    def read_new_batches(self) -> Iterator[Batch]:
         """Yield the batches committed since the last call, or all batches on the first call.
 
         Raise LogMissing if the log is missing for GONE_MAX_S, WrongCluster if its replacement belongs to another
         cluster or server, CommandExit if the replacement has a different history, or LogError.
         """
-        file, written_ns = _file_in(self._data_dir)
+        file, written_ns = _log_file_id_and_mtime(self._data_dir)
         if self._log is not None:  # even if its file was removed
             version = written_ns, self._log.last_transaction_id(), self.known_committed
-            if version != self._read:
-                yield from self._unread(self._log)
-                self._read = version
+            if version != self._state_at_last_read:
+                yield from self._read_unread_batches(self._log)
+                self._state_at_last_read = version
         if file is None:
-            self._on_missing()
+            self._on_log_missing()
             return
-        self._gone_since_s = None
-        if file != self._file:
+        self._missing_since_s = None
+        if file != self._file_id:
             self._reopen(file)
 
     def commit_seq(self) -> int:
@@ -103,27 +103,27 @@ class LogTailer:
             self._log.close()
             self._log = None
 
-    def _unread(self, log: LmdbLog) -> Iterator[Batch]:
-        batches = committed(log, max(self._head.seq, 1), self.commit_seq())
-        if self._head != EMPTY:
+    def _read_unread_batches(self, log: LmdbLog) -> Iterator[Batch]:
+        batches = committed_batches(log, max(self._last_read_head.seq, 1), self.commit_seq())
+        if self._last_read_head != EMPTY:
             last = next(batches, None)
             if last is None:
                 return  # the new log does not have that batch yet
-            if head_of(last) != self._head:
+            if head_of(last) != self._last_read_head:
                 raise CommandExit(
                     f"the log in {self._data_dir} has a different history than the one followed up to seq "
-                    f"{self._head.seq}", INTEGRITY,
+                    f"{self._last_read_head.seq}", INTEGRITY,
                 )  # fmt: skip
         for batch in batches:
-            self._head = head_of(batch)
+            self._last_read_head = head_of(batch)
             yield batch
 
-    def _on_missing(self) -> None:
+    def _on_log_missing(self) -> None:
         now_s = self._clock()
-        if self._gone_since_s is None:
-            self._gone_since_s = now_s
-            self._notify(f"the log in {self._data_dir} is gone: waiting {GONE_MAX_S:g} s for a replacement")
-        elif now_s - self._gone_since_s >= GONE_MAX_S:
+        if self._missing_since_s is None:
+            self._missing_since_s = now_s
+            self._print_notice(f"the log in {self._data_dir} is gone: waiting {GONE_MAX_S:g} s for a replacement")
+        elif now_s - self._missing_since_s >= GONE_MAX_S:
             raise LogMissing(f"the log in {self._data_dir} is gone, and was not replaced within {GONE_MAX_S:g} s")
 
     def _reopen(self, file: tuple[int, int]) -> None:
@@ -131,23 +131,25 @@ class LogTailer:
         try:
             log = LmdbLog.open(self._data_dir, readonly=True)
         except LogMissing:
-            self._file = None
-            self._on_missing()
+            self._file_id = None
+            self._on_log_missing()
             return
-        self._log, self._file, self._read = log, file, None
-        new_identity, old_identity = log.identity, self._identity
+        self._log, self._file_id, self._state_at_last_read = log, file, None
+        new_identity, old_identity = log.identity, self._log_identity
         if (new_identity.cluster_id, new_identity.node) != (old_identity.cluster_id, old_identity.node):
             raise WrongCluster(
                 f"the log in {self._data_dir} was replaced by that of server {new_identity.node!r} "
                 f"of cluster {new_identity.cluster_id!r}; "
                 f"expected server {old_identity.node!r} of cluster {old_identity.cluster_id!r}"
             )
-        commit_seq, seq = log.commit_seq(), self._head.seq
+        commit_seq, seq = log.commit_seq(), self._last_read_head.seq
         lag_note = f" once it has caught up (now at seq {commit_seq})" if commit_seq < seq else ""
-        self._notify(f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{lag_note}")
+        self._print_notice(
+            f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{lag_note}"
+        )
 
 
-def _file_in(data_dir: Path) -> tuple[tuple[int, int] | None, int]:
+def _log_file_id_and_mtime(data_dir: Path) -> tuple[tuple[int, int] | None, int]:
     """Return the log file's (device, inode) and modification time in ns, or (None, 0) if it is missing."""
     try:
         status = (data_dir / DATA_FILE).stat()

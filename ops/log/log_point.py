@@ -13,7 +13,7 @@ import click
 from es.errors import LogDamaged
 from es.log.base import EventLog
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.time_zone import with_zone, zone_name
+from ops.terminal.time_zone import assume_display_zone, zone_name
 
 _TIME: Final = re.compile(
     r"(?P<date>\d{4}-\d\d-\d\d)"
@@ -31,7 +31,7 @@ class SequencePoint(NamedTuple):
 
     seq: int
 
-    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
+    def resolve_seq(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
         if self.seq > commit_seq:
             raise CommandExit(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
         return self.seq
@@ -48,10 +48,10 @@ class TimePoint(NamedTuple):
 
     def boundary_us(self, *, start: bool = False) -> int:
         """Return the log timestamp at which this day, minute or second ends or, with `start`, begins."""
-        time = with_zone(self.time)
+        time = assume_display_zone(self.time)
         if self.length == _DAY:  # a day on which the clocks change does not have 24 hours
-            limit = time if start else with_zone(self.time + _DAY)
-        elif time.utcoffset() != with_zone(self.time.replace(fold=1)).utcoffset():
+            limit = time if start else assume_display_zone(self.time + _DAY)
+        elif time.utcoffset() != assume_display_zone(self.time.replace(fold=1)).utcoffset():
             zone = self.time.tzinfo or zone_name()
             raise CommandExit(
                 f"{self.time:%Y-%m-%d %H:%M} is skipped or repeated by a clock change in {zone}; "
@@ -61,21 +61,21 @@ class TimePoint(NamedTuple):
             limit = time if start else time.astimezone(UTC) + self.length
         return (limit - _UNIX_EPOCH) // _MICROSECOND
 
-    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
+    def resolve_seq(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
         """Return the sequence number of the last committed event up to the end of this day, minute or second.
 
         With `start`, return that of the last event before it begins.
         """
         limit_us = self.boundary_us(start=start)
 
-        def is_later(seq: int) -> bool:
+        def is_after_boundary(seq: int) -> bool:
             try:
                 batch = log.batch_at(seq)
             except LogDamaged:
                 return True  # damage after the point must not matter
             return batch is None or batch.ts_us >= limit_us
 
-        seq = bisect_left(range(1, commit_seq + 1), True, key=is_later)
+        seq = bisect_left(range(1, commit_seq + 1), True, key=is_after_boundary)
         if seq < commit_seq and log.batch_at(seq + 1) is None:  # raises if the search stopped at damage
             raise LogDamaged(f"the log is damaged: the event at seq {seq + 1} is missing")
         return seq

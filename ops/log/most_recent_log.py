@@ -16,22 +16,22 @@ from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.directory import config_in_force
-from ops.log.log_coverage import backup_note, coverage_warning, is_in_future
+from ops.log.log_coverage import coverage_warning, describe_backup_time, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
 from ops.log.reader import (
     LOG_DIRECTORY,
-    furthest,
-    held_by_all,
-    logs_here,
-    logs_that_ran,
-    opened,
-    place_of,
-    read_committed,
-    standalone_log,
+    exclude_unused_log_copies,
+    last_common_seq,
+    local_log_directories,
+    most_advanced_log,
+    open_log_readonly,
+    path_for_crash_message,
+    replay_committed_events,
+    standalone_log_directory,
 )
-from ops.log.subprocess_reader import from_child
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.options import ClusterOptions, Command, cluster_options
-from ops.terminal.output import time_text
+from ops.terminal.output import format_timestamp
 from ops.terminal.time_zone import zone_name
 from ops.terminal.wrapping import echo, terminal_width
 
@@ -53,7 +53,7 @@ class LogSource(NamedTuple):
 
     def describe(self, seq: int, ts_us: int | None) -> str:
         """Return the line that tells users which log was read, and up to which event."""
-        position = "before its first event" if ts_us is None else f"up to {position_text(seq, ts_us)}"
+        position = "before its first event" if ts_us is None else f"up to {format_log_position(seq, ts_us)}"
         path = self.data_dir
         if terminal_width(err=True) is not None:
             with suppress(ValueError, OSError):  # the log is outside the working directory
@@ -68,8 +68,8 @@ class LogSource(NamedTuple):
             echo(f"warning: {warning}", err=True)
 
 
-def position_text(seq: int, ts_us: int) -> str:
-    return f"seq {seq}, {time_text(ts_us)} {zone_name()}"
+def format_log_position(seq: int, ts_us: int) -> str:
+    return f"seq {seq}, {format_timestamp(ts_us)} {zone_name()}"
 
 
 def log_options(command: Command) -> Command:
@@ -80,31 +80,33 @@ def log_options(command: Command) -> Command:
 def log_options_without_argument(command: Command) -> Command:
     """Like `log_options`, for a command that parses DATA_DIR itself and passes it as `data_dir`."""
 
-    def run(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:
+    def call_with_cluster(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:
         source = click.get_current_context().get_parameter_source("directory")
         has_config = cluster.config_file is not None or source is not ParameterSource.DEFAULT
-        if cluster.data_dir is None and (standalone := standalone_log(cluster.directory, cluster.config_file)):
+        if cluster.data_dir is None and (
+            standalone := standalone_log_directory(cluster.directory, cluster.config_file)
+        ):
             cluster, has_config = cluster._replace(data_dir=standalone), cluster.config_file is not None
         if cluster.data_dir is not None:
             if not has_config:
-                cluster = cluster._replace(directory=_cluster_directory(cluster.data_dir, cluster.directory))
+                cluster = cluster._replace(directory=_find_cluster_directory(cluster.data_dir, cluster.directory))
             with suppress(ConfigError):  # sets the time zone; a log can be read without a configuration
-                cluster.configuration()
+                cluster.load_configuration()
         return command(*arguments, cluster=cluster, **options)
 
-    wrapper: Any = cluster_options(update_wrapper(run, command))
+    wrapper: Any = cluster_options(update_wrapper(call_with_cluster, command))
     return wrapper  # type: ignore[no-any-return]
 
 
-def _cluster_directory(data_dir: Path, default: Path) -> Path:
+def _find_cluster_directory(data_dir: Path, default: Path) -> Path:
     """Return the cluster directory whose configuration matches the log in `data_dir`, or `data_dir` if none does."""
 
     def read_cluster_id() -> str:
-        with opened(data_dir) as log:
+        with open_log_readonly(data_dir) as log:
             return log.identity.cluster_id
 
     try:
-        cluster_id = from_child(data_dir, read_cluster_id)
+        cluster_id = call_in_child_process(data_dir, read_cluster_id)
     except LogError:  # the command reports it, and `log verify` names the damage more precisely
         return data_dir
     for directory in (default, data_dir.resolve().parent):
@@ -114,34 +116,34 @@ def _cluster_directory(data_dir: Path, default: Path) -> Path:
     return data_dir
 
 
-def choose_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
+def choose_longest_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
     """Return the longest of the cluster's logs on this machine.
 
     Servers reply before they store the commit point, so that point alone can miss confirmed events. Only a comparison
     of all servers' logs finds them.
     """
-    logs = logs_that_ran(config, local_logs)
+    logs = exclude_unused_log_copies(config, local_logs)
     if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
         note = f"the log of server {remote_servers}, which is not here, may go further"
-        return LogSource(furthest(logs), note, replicas=logs)
-    return LogSource(furthest(logs), held=held_by_all(logs), replicas=logs)
+        return LogSource(most_advanced_log(logs), note, replicas=logs)
+    return LogSource(most_advanced_log(logs), held=last_common_seq(logs), replicas=logs)
 
 
 @contextmanager
-def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
+def select_log_source(cluster: ClusterOptions) -> Iterator[LogSource]:
     """Choose the log in DATA_DIR or, without one, the cluster's longest log on this machine.
 
     If the log cannot be read inside the block, the error also names the other servers' logs. Raise CommandExit if there
     is no log.
     """
     if cluster.data_dir is not None:
-        note = backup_note(cluster.data_dir) or "a server's log on another machine may go further"
+        note = describe_backup_time(cluster.data_dir) or "a server's log on another machine may go further"
         yield LogSource(cluster.data_dir, note)
         return
-    config = cluster.configuration()
-    local_logs = logs_here(config)
+    config = cluster.load_configuration()
+    local_logs = local_log_directories(config)
     try:
-        yield from_child(place_of(local_logs), partial(choose_log, config, local_logs))
+        yield call_in_child_process(path_for_crash_message(local_logs), partial(choose_longest_log, config, local_logs))
     except (LogError, PermissionError) as error:
         hint = (
             f": to read another server's log, name its directory ({', '.join(map(str, local_logs))})"
@@ -153,7 +155,7 @@ def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
         raise type(error)(f"{error}{hint}") from None
 
 
-def from_longest_log(
+def query_longest_log(
     cluster: ClusterOptions,
     projection: _Projection,
     read: Callable[[_Projection], _Result],
@@ -163,7 +165,7 @@ def from_longest_log(
     meeting_day: TimePoint | None = None,
     show: Callable[[_Projection], None] | None = None,
 ) -> _Result:
-    """Replay the log chosen by `longest_log` into an empty read model (projection), and return `read(projection)`.
+    """Replay the log chosen by `select_log_source` into an empty read model (projection), and return `read(projection)`.
 
     With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the last event
     read on stderr, and warn if the log ends before `at`, or before the end of a `meeting_day` that has begun.
@@ -171,10 +173,10 @@ def from_longest_log(
     """
 
     def read_log() -> _Result:
-        read_committed(source.data_dir, projection, source.held, at)
+        replay_committed_events(source.data_dir, projection, source.held, at)
         result = read(projection)
         if not quiet:
-            with opened(source.data_dir) as log:
+            with open_log_readonly(source.data_dir) as log:
                 last_batch = log.batch_at(projection.seq)
             echo(source.describe(projection.seq, None if last_batch is None else last_batch.ts_us), err=True)
             if at is not None:
@@ -186,5 +188,5 @@ def from_longest_log(
             sys.stdout.flush()
         return result
 
-    with longest_log(cluster) as source:
-        return from_child(source.data_dir, read_log)
+    with select_log_source(cluster) as source:
+        return call_in_child_process(source.data_dir, read_log)

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import TypeAlias
 
 from nodes.rooms.faculty import program_registry
-from ops.log.reader import opened
-from ops.log.subprocess_reader import from_child
+from ops.log.reader import open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
 from projections.rooms.decisions.request_resolution import ASSIGNED_IDS
 
 ProgramIds: TypeAlias = dict[str, int]
@@ -17,10 +17,10 @@ ProgramIds: TypeAlias = dict[str, int]
 def read_program_ids(data: Path) -> dict[int, ProgramIds]:
     """Return the ids of the programs in the log in `data`, by faculty."""
 
-    def read() -> dict[int, ProgramIds]:
+    def read_ids_from_log() -> dict[int, ProgramIds]:
         registered_names: dict[tuple[int, int], str] = {}
         aliases: dict[tuple[int, int], int] = {}
-        with opened(data) as log:
+        with open_log_readonly(data) as log:
             for batch in log.batches(1):
                 for entry in batch.entries:
                     if entry.type == "ProgramRegistered":
@@ -36,10 +36,10 @@ def read_program_ids(data: Path) -> dict[int, ProgramIds]:
             ids.setdefault(faculty_id, {}).setdefault(name, aliases.get((faculty_id, program_id), program_id))
         return ids
 
-    return from_child(data, read)
+    return call_in_child_process(data, read_ids_from_log)
 
 
-def create_registry(faculty_data: Path, ids: ProgramIds) -> None:
+def create_program_registry(faculty_data: Path, ids: ProgramIds) -> None:
     """Create a faculty's program registry with these ids.
 
     Further programs get ids from a random range, because an earlier copy of the faculty may have used the next ones.

@@ -21,11 +21,11 @@ from es.log.snapshot import Projection, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.directory import config_in_force, config_path
-from ops.config.local_servers import log_elsewhere
-from ops.log.backup_directory import LOG, backup_containing, check_marker, is_backup
+from ops.config.local_servers import remote_host_of_unused_copy
+from ops.log.backup_directory import LOG, check_backup_is_complete, find_backup_of_log, is_backup
 from ops.log.log_point import LogPoint
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from ops.terminal.time_zone import show_times_in
+from ops.terminal.time_zone import set_display_zone
 
 _Projection = TypeVar("_Projection", bound=Projection)
 
@@ -45,25 +45,25 @@ class LogDirectory(click.Path):
             path = Path(os.fsdecode(super().convert(value, param, ctx)))
         except click.BadParameter:
             if value:
-                _refuse_lost(Path(os.fsdecode(value)))
+                _raise_if_log_lost(Path(os.fsdecode(value)))
             raise
         if is_backup(path):
             path /= LOG
         if not (path / DATA_FILE).exists():
-            _refuse_lost(path)
+            _raise_if_log_lost(path)
             servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
             self.fail(f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
                       param, ctx)  # fmt: skip
         with suppress(ConfigError):  # a log can be read without a configuration
-            show_times_in(config.time_zone if (config := config_beside(path)) else None)
+            set_display_zone(config.time_zone if (config := load_parent_config(path)) else None)
         return path
 
 
-def _refuse_lost(path: Path) -> None:
+def _raise_if_log_lost(path: Path) -> None:
     """Raise LogMissing if `path`, which contains no log, is the data directory of a server or a backup."""
-    if backup_containing(path) is not None:
+    if find_backup_of_log(path) is not None:
         raise LogMissing(f"there is no log in {path}: the backup is incomplete")
-    if server_of(path, config_beside(path)) is not None:
+    if server_of_data_dir(path, load_parent_config(path)) is not None:
         raise LogMissing(f"there is no log in {path}: the log of this server was lost or never created")
 
 
@@ -75,27 +75,27 @@ def is_standalone_log(directory: Path) -> bool:
     return is_backup(directory) or (os.path.exists(directory / DATA_FILE) and not config_path(directory).exists())
 
 
-def standalone_log(directory: Path, config_file: Path | None) -> Path | None:
+def standalone_log_directory(directory: Path, config_file: Path | None) -> Path | None:
     """Return the log's directory if `--dir` or `--config` names a backup or a data directory, otherwise None."""
     path = directory if config_file is None else config_file.parent
     is_log = is_standalone_log(path) if config_file is None else is_backup(path)
     return LOG_DIRECTORY.convert(path, None, None) if is_log else None
 
 
-def config_beside(data_dir: Path) -> ClusterConfig | None:
+def load_parent_config(data_dir: Path) -> ClusterConfig | None:
     """Return the configuration in the parent of a data directory, or None. Raise ConfigError."""
     directory = data_dir.absolute().parent
     return config_in_force(directory) if config_path(directory).exists() else None
 
 
-def server_of(data_dir: Path, config: ClusterConfig | None) -> ServerConfig | None:
+def server_of_data_dir(data_dir: Path, config: ClusterConfig | None) -> ServerConfig | None:
     """Return the configured server that uses this data directory, or None."""
     servers = () if config is None else config.servers
     return next((server for server in servers if server.data.resolve() == data_dir.resolve()), None)
 
 
 @contextmanager
-def opened(path: Path) -> Iterator[LmdbLog]:
+def open_log_readonly(path: Path) -> Iterator[LmdbLog]:
     """Open the log in a data directory for reading. Its server may be running."""
     log = LmdbLog.open(path, readonly=True)
     try:
@@ -104,14 +104,16 @@ def opened(path: Path) -> Iterator[LmdbLog]:
         log.close()
 
 
-def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: LogPoint | None = None) -> _Projection:
-    """Replay a log into an empty read model (projection) up to the event chosen by `end_of_reading`, and return it.
+def replay_committed_events(
+    data_dir: Path, projection: _Projection, held: int = 0, at: LogPoint | None = None
+) -> _Projection:
+    """Replay a log into an empty read model (projection) up to the event chosen by `last_seq_to_read`, and return it.
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
-    with opened(data_dir) as log:
-        check_marker(data_dir, log)
-        end_seq = end_of_reading(log, held, at)
+    with open_log_readonly(data_dir) as log:
+        check_backup_is_complete(data_dir, log)
+        end_seq = last_seq_to_read(log, held, at)
         with suppress(SnapshotUnusable):
             snapshot = SnapshotFiles(data_dir, ()).read(projection)
             if snapshot.seq <= end_seq and snapshot.belongs_to(log):
@@ -121,13 +123,13 @@ def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: L
     return projection
 
 
-def end_of_reading(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:
+def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:
     """Return the sequence number of the last event to read: the one at `log_point`, or else the last committed one.
 
     Events up to `held` are on every server, so they count as committed even if this log has not recorded that yet.
     """
     commit_seq = max(held, log.commit_seq())
-    return commit_seq if log_point is None else log_point.resolve(log, commit_seq)
+    return commit_seq if log_point is None else log_point.resolve_seq(log, commit_seq)
 
 
 def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
@@ -147,7 +149,7 @@ def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
     raise LogDamaged(f"the log is damaged: the event at seq {from_seq} is missing")
 
 
-def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) -> Iterator[Batch]:
+def committed_batches(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) -> Iterator[Batch]:
     """Yield the batches from the one containing `from_seq` up to `commit_seq` (default: the log's commit point)."""
     if commit_seq is None:
         commit_seq = log.commit_seq()
@@ -157,18 +159,22 @@ def committed(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) ->
         yield batch
 
 
-def logs_here(config: ClusterConfig) -> list[Path]:
+def local_log_directories(config: ClusterConfig) -> list[Path]:
     """Return the data directories of the server logs on this machine. Raise CommandExit if there are none."""
     return _require_logs([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
 
 
-def logs_that_ran(config: ClusterConfig, local_logs: Sequence[Path]) -> list[Path]:
+def exclude_unused_log_copies(config: ClusterConfig, local_logs: Sequence[Path]) -> list[Path]:
     """Return the logs in `local_logs`, except copies made before their server first ran on another machine.
 
     Raise LogError, PermissionError, or CommandExit if none remains.
     """
     return _require_logs(
-        [server.data for server in config.servers if server.data in local_logs and log_elsewhere(server) is None]
+        [
+            server.data
+            for server in config.servers
+            if server.data in local_logs and remote_host_of_unused_copy(server) is None
+        ]
     )
 
 
@@ -178,29 +184,29 @@ def _require_logs(logs: list[Path]) -> list[Path]:
     return logs
 
 
-def place_of(data_dirs: Sequence[Path]) -> Path:
+def path_for_crash_message(data_dirs: Sequence[Path]) -> Path:
     """Return the path to name in the error if reading these logs crashes: the data directory, or the cluster's."""
     return data_dirs[0] if len(data_dirs) == 1 else data_dirs[0].parent
 
 
-def furthest(data_dirs: Sequence[Path]) -> Path:
+def most_advanced_log(data_dirs: Sequence[Path]) -> Path:
     """Return the directory of the log with the highest commit point. Raise LogError or PermissionError."""
-    return max(data_dirs, key=_commit_seq)
+    return max(data_dirs, key=_read_commit_seq)
 
 
-def _commit_seq(data_dir: Path) -> int:
-    with opened(data_dir) as log:
+def _read_commit_seq(data_dir: Path) -> int:
+    with open_log_readonly(data_dir) as log:
         return log.commit_seq()
 
 
-def held_by_all(data_dirs: Sequence[Path]) -> int:
+def last_common_seq(data_dirs: Sequence[Path]) -> int:
     """Return the sequence number of the last event that all these logs have in common, or 0.
 
     If the logs of all servers are given, events up to it are committed whichever server becomes primary next, even if
     the servers were killed before recording the commit point.
     """
     with ExitStack() as stack:
-        logs = [stack.enter_context(opened(path)) for path in data_dirs]
+        logs = [stack.enter_context(open_log_readonly(path)) for path in data_dirs]
         common_seq = min(log.commit_seq() for log in logs)
         for batches in zip(*(log.batches(common_seq + 1) for log in logs), strict=False):
             if len({batch.data for batch in batches}) > 1:

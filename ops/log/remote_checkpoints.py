@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from es.log.signed_checkpoint import find_contradiction
 from nodes.config.cluster import ClusterConfig
-from ops.log.checkpoint_evidence import evidence
-from ops.log.reader import opened
+from ops.log.checkpoint_evidence import collect_checkpoint_evidence
+from ops.log.reader import open_log_readonly
 
 
 class CheckpointComparison(NamedTuple):
@@ -36,12 +36,14 @@ class CheckpointComparison(NamedTuple):
 
 def compare_checkpoints(data: Path, config: ClusterConfig, servers: list[str]) -> list[CheckpointComparison]:
     """Compare the log in `data` with the checkpoints of `servers`, such as `server-b`. Raise LogError."""
-    found = evidence(data, config)  # before the log is opened, so that a running server's log covers them
+    found = collect_checkpoint_evidence(
+        data, config
+    )  # before the log is opened, so that a running server's log covers them
     comparisons = {server.removeprefix("server-"): CheckpointComparison(server) for server in servers}
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         for signed in sorted(found.held, key=lambda signed: signed.checkpoint.seq):
             checkpoint = signed.checkpoint
-            if checkpoint.node not in comparisons or not found.is_genuine(signed):
+            if checkpoint.node not in comparisons or not found.is_signed_by_known_key(signed):
                 continue
             comparison = comparisons[checkpoint.node]._replace(signed_seq=checkpoint.seq)
             is_in_log = checkpoint.seq <= log.head().seq

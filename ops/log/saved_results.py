@@ -12,7 +12,7 @@ import click
 
 from es.codec import Batch
 from es.replication.log_invariants import BrokenRule
-from nodes.config.text_encoding import line_of, lines_in
+from nodes.config.text_encoding import error_line_number, lines_in
 from nodes.rooms.wire.schema import (
     CER,
     COUNTED,
@@ -24,7 +24,7 @@ from nodes.rooms.wire.schema import (
     Res,
     TermChangeReply,
     TermClosedReply,
-    registrar_answer,
+    decode_admin_answer,
 )
 from projections.rooms.audit.checker import (
     EVENTS_OF_ENDINGS,
@@ -34,7 +34,7 @@ from projections.rooms.audit.checker import (
     ObservedTermClose,
     Seen,
     Transaction,
-    sentence_of,
+    describe_observation,
 )
 from projections.rooms.commands import ACCEPTED, DENIED, INVALID, NOT_ENOUGH_ROOMS, RELEASED, UNAVAILABLE
 from projections.rooms.history.export import EventExporter
@@ -73,9 +73,9 @@ class SavedResults(NamedTuple):
     passed_over: int = 0
     broken: Sequence[BrokenRule] = ()
 
-    def counts(self) -> dict[str, int]:
+    def count_by_category(self) -> dict[str, int]:
         """Return the number of saved results in each category."""
-        kinds = Counter(map(_kind, self.seen))
+        kinds = Counter(map(_result_category, self.seen))
         return {
             **{kind: kinds[kind] for kind in ("accepted", "refused", "released", "closed")},
             **({"settled": kinds["settled"]} if kinds["settled"] else {}),
@@ -93,17 +93,17 @@ def read_results(path: Path) -> SavedResults:
     try:
         lines = lines_in(path.read_bytes())
     except UnicodeDecodeError as error:
-        raise click.UsageError(f"{path}, line {line_of(error)}: not UTF-8") from None
+        raise click.UsageError(f"{path}, line {error_line_number(error)}: not UTF-8") from None
     for number, line in enumerate(lines, 1):
         if not line.strip():
             continue
         try:
-            fields = json.loads(line, object_pairs_hook=_without_repetition)
+            fields = json.loads(line, object_pairs_hook=_dict_without_duplicate_keys)
             is_unchanged = fields.get("tipo") == "HEC"
             if (fields.get("status") in PROMISE_NOTHING or is_unchanged) and "recibo" not in fields:
                 passed_over += 1
                 continue
-            answer = _answer(fields)
+            answer = _parse_saved_result(fields)
             if isinstance(answer, SavedRefusal):
                 refusals.append(answer)
                 continue
@@ -114,12 +114,12 @@ def read_results(path: Path) -> SavedResults:
             problem = "not a result of aulario request, release or term close -o json"
             raise click.UsageError(f"{path}, line {number}: {problem}") from None
         observations.append(answer)
-        if any(fields.get(count, length) != length for count, length in _lengths(fields).items()):
-            violations.append(BrokenRule(answer.seq, RECEIPT, f"{sentence_of(answer)} with wrong room counts"))
+        if any(fields.get(count, length) != length for count, length in _expected_room_counts(fields).items()):
+            violations.append(BrokenRule(answer.seq, RECEIPT, f"{describe_observation(answer)} with wrong room counts"))
     return SavedResults(observations, refusals, passed_over, violations)
 
 
-def _without_repetition(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _dict_without_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Build a dict from JSON pairs. Raise ValueError for a duplicate key, which other parsers may read differently."""
     fields = dict(pairs)
     if len(fields) < len(pairs):
@@ -127,10 +127,12 @@ def _without_repetition(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return fields
 
 
-def _answer(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
+def _parse_saved_result(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
     """Parse the result on one line. Raise ValueError or KeyError if it is not a result."""
     known_fields = {name: fields[name] for name in fields if name in _KNOWN}
-    match registrar_answer({"tipo": "RES"} | known_fields | _lengths(fields)):  # wrong counts are reported later
+    match decode_admin_answer(
+        {"tipo": "RES"} | known_fields | _expected_room_counts(fields)
+    ):  # wrong counts are reported later
         case TermClosedReply(_, term, classrooms, labs, holds, receipt):
             return ObservedTermClose(
                 term, receipt.seq, receipt.hash, classrooms=classrooms, labs=labs, holds=holds, epoch=receipt.epoch
@@ -140,17 +142,17 @@ def _answer(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
         case Res() if "faculty_id" not in fields:
             raise _MissingFacultyId
         case Res() as response:
-            return _result(ID.read(fields["faculty_id"]), response)
+            return _observation_from_reply(ID.read(fields["faculty_id"]), response)
     raise ValueError("not a result")
 
 
-def _lengths(fields: Mapping[str, Any]) -> dict[str, int]:
+def _expected_room_counts(fields: Mapping[str, Any]) -> dict[str, int]:
     """Return the room counts that a saved result should state, computed from its room lists."""
     pairs = ((count, fields.get(rooms)) for count, rooms in COUNTED.items())
     return {count: len(rooms) for count, rooms in pairs if isinstance(rooms, list)}
 
 
-def _result(faculty_id: int, response: Res) -> Seen | SavedRefusal:
+def _observation_from_reply(faculty_id: int, response: Res) -> Seen | SavedRefusal:
     if response.receipt is None:
         code = NOT_ENOUGH_ROOMS if response.status == DENIED else response.code
         return SavedRefusal(
@@ -173,7 +175,7 @@ def _result(faculty_id: int, response: Res) -> Seen | SavedRefusal:
     )
 
 
-def _kind(observation: Seen) -> str:
+def _result_category(observation: Seen) -> str:
     match observation:
         case ObservedTermClose():
             return "closed"
@@ -189,20 +191,20 @@ class LoggedOutcomes:
     """Collect the outcome of each transaction across logs, to compare it with the refusals that clients received."""
 
     def __init__(self) -> None:
-        self._events: dict[Transaction, dict[str, int]] = {}
+        self._seqs_by_transaction: dict[Transaction, dict[str, int]] = {}
         self._last_seq = 0
 
-    def take(self, batches: Iterable[Batch]) -> None:
+    def record_batches(self, batches: Iterable[Batch]) -> None:
         """Record the transaction outcomes in one log's committed batches, which must start at the first event."""
         exporter = EventExporter()
         for batch in batches:
             self._last_seq = max(self._last_seq, batch.last_seq)
-            for event in exporter.feed(batch):
+            for event in exporter.export_batch(batch):
                 if event["type"] == _CONFIRMED or event["type"] in EVENTS_OF_ENDINGS.values():
                     transaction = event["body"]["faculty_id"], event["body"]["transaction_id"]
-                    self._events.setdefault(transaction, {})[event["type"]] = event["seq"]
+                    self._seqs_by_transaction.setdefault(transaction, {})[event["type"]] = event["seq"]
 
-    def contradicting(self, refusals: Iterable[SavedRefusal], *, are_all: bool) -> list[BrokenRule]:
+    def find_contradicted_refusals(self, refusals: Iterable[SavedRefusal], *, are_all: bool) -> list[BrokenRule]:
         """Return a violation for each refusal saved by a client that the logs contradict.
 
         A refusal missing from the logs is contradicted if its transaction was confirmed, or if these are all of the
@@ -210,7 +212,7 @@ class LoggedOutcomes:
         """
         violations = []
         for (faculty_id, transaction_id), status, event_type in refusals:
-            outcome_seqs = self._events.get((faculty_id, transaction_id), {})
+            outcome_seqs = self._seqs_by_transaction.get((faculty_id, transaction_id), {})
             claim = f"a client saw transaction {transaction_id} of faculty {faculty_id} {status}"
             if event_type in outcome_seqs:
                 continue
@@ -221,11 +223,13 @@ class LoggedOutcomes:
         return violations
 
 
-def receipts_beyond(commit_seq: int, observations: Iterable[Seen]) -> list[BrokenRule]:
+def find_receipts_beyond_log(commit_seq: int, observations: Iterable[Seen]) -> list[BrokenRule]:
     """Return a violation for each receipt after `commit_seq`, the commit point of the longest log."""
     return [
         BrokenRule(
-            observation.seq, RECEIPT, f"{sentence_of(observation)} there; no log is committed beyond seq {commit_seq}"
+            observation.seq,
+            RECEIPT,
+            f"{describe_observation(observation)} there; no log is committed beyond seq {commit_seq}",
         )
         for observation in observations
         if observation.seq > commit_seq

@@ -19,7 +19,7 @@ import click
 from es.errors import LogDamaged
 from es.log.lmdb_log import DATA_FILE
 from nodes.process.parent_death import die_with_parent
-from nodes.rooms.clients.interrupts import only_while_waiting
+from nodes.rooms.clients.interrupts import defer_interrupts
 from ops.log.child_process import ForkedChild, Send, SpawnedChild
 from ops.terminal.exit_codes import INTERRUPTED
 
@@ -35,7 +35,7 @@ class SubprocessKilled(Exception):
     """The child was terminated for a reason unrelated to the log. `exit_code` is the status a shell would report."""
 
     def __init__(self, path: Path, exit_code: int) -> None:
-        super().__init__(f"the process reading {_name_of(path)} was terminated: exit status {exit_code}")
+        super().__init__(f"the process reading {_describe_log_path(path)} was terminated: exit status {exit_code}")
         self.path, self.exit_code = path, exit_code
 
     def __reduce__(self) -> tuple[type[SubprocessKilled], tuple[Path, int]]:
@@ -56,9 +56,9 @@ class SubprocessIterator(Generic[_Item]):
     def __init__(
         self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False, detached: bool = False
     ) -> None:
-        self._path = path
+        self._log_path = path
         start = SpawnedChild if afresh else partial(ForkedChild, detached=detached)
-        with only_while_waiting():  # defer interrupts: a child interrupted during startup prints a traceback
+        with defer_interrupts():  # defer interrupts: a child interrupted during startup prints a traceback
             self._child: SpawnedChild | ForkedChild = start(partial(_send_items, os.getpid(), read))
 
     def __iter__(self) -> Iterator[_Item]:
@@ -83,13 +83,13 @@ class SubprocessIterator(Generic[_Item]):
         code = self._child.wait()
         if -code in CORRUPTION_SIGNALS:
             cause = f"the process that read it died of {signal.Signals(-code).name}"
-            return LogDamaged(f"{_name_of(self._path)} is damaged: {cause}")
+            return LogDamaged(f"{_describe_log_path(self._log_path)} is damaged: {cause}")
         return SubprocessKilled(
-            self._path, INTERRUPTED if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
+            self._log_path, INTERRUPTED if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
         )
 
 
-def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
+def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
     """Yield the items that `read()` yields in a child process (see `SubprocessIterator`).
 
     SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background. Raise
@@ -107,9 +107,9 @@ def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[
         child.close()
 
 
-def from_child(path: Path, read: Callable[[], _Result]) -> _Result:
-    """Call `read()` in a child process and return its result. Errors are handled as in `all_from_child`."""
-    [result] = all_from_child(path, lambda: iter((read(),)))
+def call_in_child_process(path: Path, read: Callable[[], _Result]) -> _Result:
+    """Call `read()` in a child process and return its result. Errors are handled as in `iterate_in_child_process`."""
+    [result] = iterate_in_child_process(path, lambda: iter((read(),)))
     return result
 
 
@@ -131,5 +131,5 @@ def _send_items(parent: int, read: Callable[[], Iterator[Any]], send: Send) -> N
         send((_ERROR, error))
 
 
-def _name_of(path: Path) -> str:
+def _describe_log_path(path: Path) -> str:
     return f"the log in {path}" if (path / DATA_FILE).exists() else f"a log of the cluster in {path}"

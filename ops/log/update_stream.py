@@ -46,7 +46,7 @@ def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Itera
     with closing(LogTailer(data_dir, notices.append, after=after)) as log:
         while True:
             chunk: list[bytes] = []
-            for batch in log.news():
+            for batch in log.read_new_batches():
                 notices.clear()
                 chunk.append(batch.data)
                 due_s = time.monotonic()

@@ -17,12 +17,12 @@ from es.log.snapshot import SnapshotUnusable, matches_replay
 from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.config.application_lookup import projections_of
-from ops.log.backup_directory import check_marker
+from ops.config.application_lookup import create_empty_projections
+from ops.log.backup_directory import check_backup_is_complete
 from ops.log.checkpoint_evidence import CheckpointEvidence
 from ops.log.checkpoint_text import is_forged
-from ops.log.reader import opened, server_of
-from ops.terminal.output import count
+from ops.log.reader import open_log_readonly, server_of_data_dir
+from ops.terminal.output import format_count
 
 _ONLY_CHAINED = "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
 CheckpointLocations = Mapping[SignedCheckpoint, Sequence[str]]
@@ -59,33 +59,38 @@ class VerificationResult:
     places: tuple[str, ...]
 
 
-def verified(data: Path, config: ClusterConfig | None, evidence: CheckpointEvidence) -> VerificationResult:
+def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvidence) -> VerificationResult:
     """Verify the log in `data` against the checkpoints in `evidence` (see `ops.log.checkpoint_evidence`).
 
     Raise LogDamaged if the hash chain is broken; the message says how far the log is intact.
     """
     report = verify_in_child(data)
-    genuine_checkpoints = evidence.genuine()
-    with opened(data) as log:
-        check_marker(data, log)
-        missing_history, empty_history = _history(log, evidence, genuine_checkpoints)
-        matching_seqs = tuple(_matching_seqs(log, genuine_checkpoints))
-        own_server, node, findings = server_of(data, config), log.identity.node, list[str]()
+    genuine_checkpoints = evidence.verified_checkpoints()
+    with open_log_readonly(data) as log:
+        check_backup_is_complete(data, log)
+        missing_history, empty_history = _check_lost_checkpoint_file(log, evidence, genuine_checkpoints)
+        matching_seqs = tuple(_matching_checkpoint_seqs(log, genuine_checkpoints))
+        own_server, node, findings = server_of_data_dir(data, config), log.identity.node, list[str]()
         if own_server is not None and own_server.name != node:
             findings.append(f"this is the directory of server {own_server.name}, but the log is of server {node}")
-        findings += [*missing_history, *_contradictions(log, genuine_checkpoints, matching_seqs)]
-        altered = _altered(log, genuine_checkpoints, matching_seqs)
-        wrong_snapshots = () if own_server is None or config is None else tuple(_wrong_snapshots(log, data, config))
-        forged = tuple(_forged(evidence))
-        unproven = [*_foreign_config(log.identity, config), *_unproven(log, evidence, genuine_checkpoints)]
+        findings += [*missing_history, *_find_contradicted_checkpoints(log, genuine_checkpoints, matching_seqs)]
+        altered = _find_altered_range(log, genuine_checkpoints, matching_seqs)
+        wrong_snapshots = (
+            () if own_server is None or config is None else tuple(_find_wrong_snapshots(log, data, config))
+        )
+        forged = tuple(_find_forged_checkpoints(evidence))
+        unproven = [
+            *_check_config_cluster_id(log.identity, config),
+            *_find_useless_checkpoint_files(log, evidence, genuine_checkpoints),
+        ]
         if not findings and (report.events or evidence.held):
-            unproven += _not_covered(evidence, genuine_checkpoints, matching_seqs, config)
+            unproven += _describe_missing_signatures(evidence, genuine_checkpoints, matching_seqs, config)
     return VerificationResult(
         report=report,
         findings=tuple(findings),
         snapshots=wrong_snapshots,
         damaged=(*evidence.damaged, *empty_history),
-        notes=tuple(_notes(evidence, matching_seqs, config)),
+        notes=tuple(_verification_notes(evidence, matching_seqs, config)),
         forged=forged,
         unproven=tuple(unproven),
         altered=altered,
@@ -96,10 +101,10 @@ def verified(data: Path, config: ClusterConfig | None, evidence: CheckpointEvide
     )
 
 
-def _wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterator[str]:
+def _find_wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterator[str]:
     """Yield a message for each snapshot that the server would load but that differs from a replay of the log."""
     files = SnapshotFiles(data, ())
-    for projection in projections_of(config):
+    for projection in create_empty_projections(config):
         with suppress(SnapshotUnusable):
             snapshot = files.read(projection)
             if snapshot.belongs_to(log) and not matches_replay(snapshot, projection, log):
@@ -107,7 +112,7 @@ def _wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterat
                 yield f"{path} does not match the log at seq {snapshot.seq}: delete it, and restart the server"
 
 
-def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Iterator[str]:
+def _check_config_cluster_id(identity: NodeIdentity, config: ClusterConfig | None) -> Iterator[str]:
     """Yield a message if the configuration belongs to another cluster. It is unsigned, so this proves no tampering."""
     if config is not None and identity.cluster_id != config.cluster_id:
         yield (
@@ -116,7 +121,7 @@ def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Ite
         )
 
 
-def _forged(evidence: CheckpointEvidence) -> Iterator[str]:
+def _find_forged_checkpoints(evidence: CheckpointEvidence) -> Iterator[str]:
     """Yield a message for each saved checkpoint whose signature does not match the key saved with it."""
     for path, saved_checkpoints in evidence.against.items():
         for item in filter(is_forged, saved_checkpoints):
@@ -126,7 +131,9 @@ def _forged(evidence: CheckpointEvidence) -> Iterator[str]:
             )
 
 
-def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: CheckpointLocations) -> Iterator[str]:
+def _find_useless_checkpoint_files(
+    log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: CheckpointLocations
+) -> Iterator[str]:
     """Yield a message for each checkpoint file supplied by the user that proves nothing about this log.
 
     The reason given is that of the file's newest checkpoint that is not forged.
@@ -157,7 +164,7 @@ def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: 
         yield f"{path} proves nothing about the log: {reason}"
 
 
-def _history(
+def _check_lost_checkpoint_file(
     log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: CheckpointLocations
 ) -> tuple[list[str], list[str]]:
     """Check for a lost checkpoint file: the server has no checkpoints, but other nodes still store some it signed.
@@ -178,13 +185,13 @@ def _history(
     ):
         return [], []
     newest = own_checkpoints[-1]
-    signed_text = f"though it had signed up to seq {newest.checkpoint.seq} ({_places(genuine_checkpoints, newest)})"
+    signed_text = f"though it had signed up to seq {newest.checkpoint.seq} ({_describe_checkpoint_locations(genuine_checkpoints, newest)})"
     if evidence.history is None:
         return [f"the server's own checkpoints are missing, {signed_text}"], []
     return [], [f"the server's own checkpoint file is empty, {signed_text}"]
 
 
-def _contradictions(
+def _find_contradicted_checkpoints(
     log: EventLog, genuine_checkpoints: CheckpointLocations, matching_seqs: Sequence[int]
 ) -> Iterator[str]:
     """Yield messages for the first checkpoint that the log contradicts and for the one furthest beyond its end.
@@ -194,10 +201,12 @@ def _contradictions(
     identity, head_seq = log.identity, log.head().seq
     mismatch_message, truncation_message = "", ""
     for signed_checkpoint in genuine_checkpoints:
-        problem = _missing(log, signed_checkpoint.checkpoint) or find_contradiction(log, signed_checkpoint.checkpoint)
+        problem = _describe_missing_event(log, signed_checkpoint.checkpoint) or find_contradiction(
+            log, signed_checkpoint.checkpoint
+        )
         if problem is None:
             continue
-        message = f"{problem} ({_places(genuine_checkpoints, signed_checkpoint)})"
+        message = f"{problem} ({_describe_checkpoint_locations(genuine_checkpoints, signed_checkpoint)})"
         if signed_checkpoint.checkpoint.seq > head_seq:
             truncation_message = message
         elif signed_checkpoint.checkpoint.cluster_id != identity.cluster_id:
@@ -210,7 +219,7 @@ def _contradictions(
     yield from filter(None, (mismatch_message, truncation_message))
 
 
-def _altered(
+def _find_altered_range(
     log: EventLog, genuine_checkpoints: CheckpointLocations, matching_seqs: Sequence[int]
 ) -> tuple[int, int] | None:
     """Return the range of events in which the log first differs from its checkpoints, or None."""
@@ -235,7 +244,7 @@ def _describe_divergence(matching_seqs: Sequence[int], seq: int) -> str:
     return f"up to seq {agreed_seq} it is what was signed, so it was altered between seq {agreed_seq + 1} and seq {seq}"
 
 
-def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
+def _describe_missing_event(log: EventLog, checkpoint: Checkpoint) -> str | None:
     """Return a message if the log lacks an event that the server signed before its data directory was recreated."""
     identity, head_seq = log.identity, log.head().seq
     if (checkpoint.cluster_id, checkpoint.node) != (identity.cluster_id, identity.node) or checkpoint.seq <= head_seq:
@@ -248,7 +257,7 @@ def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
     )
 
 
-def _matching_seqs(log: EventLog, genuine_checkpoints: CheckpointLocations) -> Iterator[int]:
+def _matching_checkpoint_seqs(log: EventLog, genuine_checkpoints: CheckpointLocations) -> Iterator[int]:
     head_seq = log.head().seq
     for signed_checkpoint in genuine_checkpoints:
         if (
@@ -258,7 +267,7 @@ def _matching_seqs(log: EventLog, genuine_checkpoints: CheckpointLocations) -> I
             yield signed_checkpoint.checkpoint.seq
 
 
-def _not_covered(
+def _describe_missing_signatures(
     evidence: CheckpointEvidence,
     genuine_checkpoints: CheckpointLocations,
     matching_seqs: Sequence[int],
@@ -267,7 +276,7 @@ def _not_covered(
     """Yield a message if the log has no signatures, or if its newest checkpoints are signed with an unknown key.
 
     The second case matters because an attacker who alters the log can also remove a public key. Saved files that prove
-    nothing are reported by `_unproven`.
+    nothing are reported by `_find_useless_checkpoint_files`.
     """
     unproven_files = {
         str(path)
@@ -276,39 +285,41 @@ def _not_covered(
     }
     uncovered = {
         signed_checkpoint: locations
-        for signed_checkpoint, locations in evidence.with_unknown_key().items()
+        for signed_checkpoint, locations in evidence.checkpoints_with_unknown_key().items()
         if signed_checkpoint.checkpoint.seq > max(matching_seqs, default=0) and not unproven_files.issuperset(locations)
     }
     if uncovered:
         newest = max(uncovered, key=lambda signed: signed.checkpoint.seq)
         yield (
-            f"{_with_unknown_key(len(uncovered), 'checkpoint')}, the newest at seq {newest.checkpoint.seq} "
+            f"{_unknown_key_message(len(uncovered), 'checkpoint')}, the newest at seq {newest.checkpoint.seq} "
             f"({', '.join(uncovered[newest])}): to verify the events it covers, add its server's public key file to "
             "the allow-list, pass the file with --key, or (after a key rotation) wait for the server's next checkpoint"
         )
-    elif not matching_seqs and not _signs_nothing(evidence, config):
+    elif not matching_seqs and not _is_signing_disabled(evidence, config):
         yield _ONLY_CHAINED
 
 
-def _signs_nothing(evidence: CheckpointEvidence, config: ClusterConfig | None) -> bool:
+def _is_signing_disabled(evidence: CheckpointEvidence, config: ClusterConfig | None) -> bool:
     """Return whether the cluster runs without keys and therefore signs no checkpoints."""
     return config is not None and config.security != CURVE and not evidence.keys
 
 
-def _with_unknown_key(number: int, noun: str) -> str:
-    return f"{count(number, noun)} {'is' if number == 1 else 'are'} signed with an unknown key"
+def _unknown_key_message(number: int, noun: str) -> str:
+    return f"{format_count(number, noun)} {'is' if number == 1 else 'are'} signed with an unknown key"
 
 
-def _notes(evidence: CheckpointEvidence, matching_seqs: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
+def _verification_notes(
+    evidence: CheckpointEvidence, matching_seqs: Sequence[int], config: ClusterConfig | None
+) -> Iterator[str]:
     yield from evidence.notes
     if older_count := sum(
         signed_checkpoint.checkpoint.seq <= max(matching_seqs, default=0)
-        for signed_checkpoint in evidence.with_unknown_key()
+        for signed_checkpoint in evidence.checkpoints_with_unknown_key()
     ):
-        yield f"{_with_unknown_key(older_count, 'older checkpoint')}, as after a rotation"
-    if not matching_seqs and _signs_nothing(evidence, config):
+        yield f"{_unknown_key_message(older_count, 'older checkpoint')}, as after a rotation"
+    if not matching_seqs and _is_signing_disabled(evidence, config):
         yield _ONLY_CHAINED
 
 
-def _places(locations: CheckpointLocations, signed_checkpoint: SignedCheckpoint) -> str:
+def _describe_checkpoint_locations(locations: CheckpointLocations, signed_checkpoint: SignedCheckpoint) -> str:
     return f"a checkpoint {', '.join(locations[signed_checkpoint])}"

@@ -10,19 +10,19 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import PublicKeys
-from ops.log.backup_directory import backup_containing
-from ops.log.checkpoint_evidence import evidence
-from ops.log.checkpoint_text import to_plain
-from ops.log.most_recent_log import log_options, longest_log
-from ops.log.reader import config_beside, opened
-from ops.log.subprocess_reader import from_child
-from ops.log.verify import VerificationResult, verified
+from ops.log.backup_directory import find_backup_of_log
+from ops.log.checkpoint_evidence import collect_checkpoint_evidence
+from ops.log.checkpoint_text import checkpoint_to_json
+from ops.log.most_recent_log import log_options, select_log_source
+from ops.log.reader import load_parent_config, open_log_readonly
+from ops.log.subprocess_reader import call_in_child_process
+from ops.log.verify import VerificationResult, verify_log
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, ClusterOptions
-from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
+from ops.terminal.output import JSON, TABLE, format_count, output_option, print_json, print_rows
 from ops.terminal.public_key_argument import PUBLIC_KEY_FILE
-from ops.terminal.streams import telling
+from ops.terminal.streams import report_outcome_if_stdout_fails
 from ops.terminal.wrapping import echo
 
 
@@ -50,11 +50,11 @@ def verify(cluster: ClusterOptions, against: tuple[Path, ...], keys: tuple[Publi
       aulario log verify --dir cluster
       aulario log verify cluster/server-a --against saved.json --key server-a.toml
     """
-    data_dir, config = _log_and_config(cluster)
-    collected_evidence = evidence(data_dir, config, against, keys)
-    verification = verified(data_dir, config, collected_evidence)
-    outcome, exit_code = _outcome(data_dir, verification)
-    with telling(outcome, exit_code):
+    data_dir, config = _select_log_and_config(cluster)
+    collected_evidence = collect_checkpoint_evidence(data_dir, config, against, keys)
+    verification = verify_log(data_dir, config, collected_evidence)
+    outcome, exit_code = _summary_and_exit_code(data_dir, verification)
+    with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(_json_fields(verification))
         else:
@@ -73,20 +73,20 @@ def checkpoint(cluster: ClusterOptions, output: str) -> None:
     Example:
       aulario log checkpoint cluster/server-a > saved.json
     """
-    data_dir, config = _log_and_config(cluster)
-    node = from_child(data_dir, partial(_node_of, data_dir))
-    collected_evidence = evidence(data_dir, config)
-    is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
+    data_dir, config = _select_log_and_config(cluster)
+    node = call_in_child_process(data_dir, partial(_read_node_name, data_dir))
+    collected_evidence = collect_checkpoint_evidence(data_dir, config)
+    is_backup = find_backup_of_log(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
     signed_checkpoints = [
         candidate
-        for candidate in collected_evidence.genuine() or collected_evidence.held
+        for candidate in collected_evidence.verified_checkpoints() or collected_evidence.held
         if is_backup or candidate.checkpoint.node == node
     ]
     if not signed_checkpoints:
         signer = "a server" if is_backup else f"server {node}"
         raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
     newest = max(signed_checkpoints, key=lambda candidate: candidate.checkpoint.seq)
-    json_object = to_plain(newest, collected_evidence.key_of(newest))
+    json_object = checkpoint_to_json(newest, collected_evidence.find_signing_key(newest))
     if output == TABLE:
         json_object |= {
             name: short_hash(json_object[name]) for name in ("hash", "signature", "key") if json_object[name]
@@ -94,21 +94,21 @@ def checkpoint(cluster: ClusterOptions, output: str) -> None:
     print_rows([json_object], tuple(json_object), output)
 
 
-def _log_and_config(cluster: ClusterOptions) -> tuple[Path, ClusterConfig | None]:
+def _select_log_and_config(cluster: ClusterOptions) -> tuple[Path, ClusterConfig | None]:
     """Return the directory of the named or longest log, and the configuration whose keys and checkpoints verify it."""
     if cluster.data_dir is not None:
-        return cluster.data_dir, config_beside(cluster.data_dir)
-    with longest_log(cluster) as source:
+        return cluster.data_dir, load_parent_config(cluster.data_dir)
+    with select_log_source(cluster) as source:
         echo(f"from the log in {source.data_dir}; for another server's log, name its directory", err=True)
-    return source.data_dir, cluster.configuration()
+    return source.data_dir, cluster.load_configuration()
 
 
-def _node_of(data_dir: Path) -> str:
-    with opened(data_dir) as log:
+def _read_node_name(data_dir: Path) -> str:
+    with open_log_readonly(data_dir) as log:
         return log.identity.node
 
 
-def _outcome(data_dir: Path, verification: VerificationResult) -> tuple[str, int]:
+def _summary_and_exit_code(data_dir: Path, verification: VerificationResult) -> tuple[str, int]:
     """Return a one-line summary of the verification and the exit status."""
     if verification.findings:
         return f"the log in {data_dir} is not what was signed", INTEGRITY
@@ -155,8 +155,8 @@ def _print_verification(verification: VerificationResult) -> None:
     click.echo(f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
                f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}")  # fmt: skip
     if verification.held:
-        later_events = count(report.head.seq - verification.signed_seq, "event")
-        checkpoints, locations = count(verification.held, "checkpoint"), ", ".join(verification.places)
+        later_events = format_count(report.head.seq - verification.signed_seq, "event")
+        checkpoints, locations = format_count(verification.held, "checkpoint"), ", ".join(verification.places)
         echo(f"signed up to seq {verification.signed_seq}, {later_events} after it; {checkpoints}: {locations}")
     for finding in verification.findings:
         echo(f"finding: {finding}")

@@ -10,17 +10,22 @@ from typing import Any, Final
 
 from ops.rooms.closed_term_note import print_closed_term_note
 from ops.rooms.options.allocation_filter import AllocationFilter
-from ops.rooms.services.placement_fields import filled, placement_fields, spread_details, used_columns
-from ops.terminal.abbreviations import short_ids
+from ops.rooms.services.placement_fields import (
+    expand_detail_columns,
+    non_empty_columns,
+    non_empty_fields,
+    placement_fields,
+)
+from ops.terminal.abbreviations import abbreviate_ids
 from ops.terminal.listing import print_listing
-from ops.terminal.output import JSON, TABLE, XLSX, print_rows, print_table, time_text
-from ops.terminal.time_zone import local
+from ops.terminal.output import JSON, TABLE, XLSX, format_timestamp, print_rows, print_table
+from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import terminal_width
 from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
-from ops.text.room_ranges import shortened
-from ops.text.translations import texts_of
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
@@ -74,10 +79,10 @@ def print_allocations(
     history: RequestHistory, allocation_filter: AllocationFilter, output: str, today: date | None
 ) -> None:
     """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
-    allocations = list(allocation_filter.allocations(history, today))
+    allocations = list(allocation_filter.select_allocations(history, today))
     is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
     extra_fields = [
-        _dated_fields(history, allocation, output, today, is_room_history) | _people(allocation)
+        _dated_fields(history, allocation, output, today, is_room_history) | _person_fields(allocation)
         for allocation in allocations
     ]
     if output == TABLE:
@@ -92,9 +97,11 @@ def print_allocations(
         _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details)
     else:
         fields = [name for name in FIELDS if history.moves or history.versions or name not in CORRECTION_FIELDS]
-        _print(map(_fields, allocations), extra_fields, fields, output)
+        _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output)
     if not allocations:
-        print_notes_on_closed_terms(history, allocation_filter._replace(include_ended=True).allocations(history, today))
+        print_notes_on_closed_terms(
+            history, allocation_filter._replace(include_ended=True).select_allocations(history, today)
+        )
 
 
 def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Allocation]) -> None:
@@ -107,35 +114,36 @@ def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], 
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
     extra_fields = [_dated_change_fields(history, change, output) for change in changes]
     for fields, change in zip(extra_fields, changes, strict=True):
-        fields |= filled(changed_by_person=person_of_event(history, change.changed_seq))
+        fields |= non_empty_fields(changed_by_person=person_of_event(history, change.changed_seq))
     if output == TABLE:
         _print_table(history, map(_change_row, changes), extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
         records = (
-            _fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS} for change in changes
+            _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
+            for change in changes
         )
-        _print(records, extra_fields, FIELDS + CHANGE_FIELDS, output)
+        _print_with_extra_fields(records, extra_fields, FIELDS + CHANGE_FIELDS, output)
 
 
 def print_records(records: Iterable[dict[str, Any]], fields: Sequence[str], output: str) -> None:
     """Print records in the given format. Their timestamps (µs since the Unix epoch) become dates in a spreadsheet."""
     if output == XLSX:
         records = (
-            {name: local(value) if name in TIME_FIELDS and value else value for name, value in record.items()}
+            {name: local_datetime(value) if name in TIME_FIELDS and value else value for name, value in record.items()}
             for record in records
         )
     print_rows(records, fields, output)
 
 
-def time_cell(ts_us: int | None) -> str | None:
-    return None if ts_us is None else time_text(ts_us)
+def format_time_cell(ts_us: int | None) -> str | None:
+    return None if ts_us is None else format_timestamp(ts_us)
 
 
-def _print(
+def _print_with_extra_fields(
     records: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]], columns: Sequence[str], output: str
 ) -> None:
-    detail_columns = () if output == JSON else spread_details(extra_fields)
-    columns = [*columns, *used_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
+    detail_columns = () if output == JSON else expand_detail_columns(extra_fields)
+    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
     print_records(map(or_, records, extra_fields), columns, output)
 
 
@@ -143,14 +151,14 @@ def _print_table(
     history: RequestHistory, rows: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]],
     columns: Sequence[str], optional_columns: Sequence[str],
 ) -> None:  # fmt: skip
-    detail_columns = spread_details(extra_fields)
+    detail_columns = expand_detail_columns(extra_fields)
     table = list(map(or_, rows, extra_fields))
-    columns = [*columns, *used_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
+    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
     columns = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
     if terminal_width() is None:
         print_table(table, columns)
         return
-    ids = short_ids((row["transaction"] for row in table), history.transaction_ids())
+    ids = abbreviate_ids((row["transaction"] for row in table), history.transaction_ids())
     for row in table:
         row.update(id=ids[row["transaction"]], program=row["program name"], hours=row["hours"] or ALL_WEEK)
     if "hours" not in columns:
@@ -172,9 +180,9 @@ def _dated_fields(
     if allocation.ended and history.dated_releases:
         past_placements = past_placements_of(history, allocation.request)
         past_placements = [
-            placement for placement in past_placements if not is_one_room or allocation.has(placement.room)
+            placement for placement in past_placements if not is_one_room or allocation.has_room(placement.room)
         ]
-        fields |= filled(past="; ".join(placements_in_words(past_placements, None, texts_of("en"))))
+        fields |= non_empty_fields(past="; ".join(placements_in_words(past_placements, None, get_translations("en"))))
     if not (allocation.placements or _has_dates(allocation)):
         return fields
     if is_one_room and allocation.placements:
@@ -182,14 +190,16 @@ def _dated_fields(
     else:
         schedule = schedule_of(history, allocation.request, today=today)
         if is_one_room:
-            schedule = schedule._replace(placements=[RoomPlacement(room, schedule.when) for room in _rooms(allocation)])
-    dates = schedule_in_words(schedule, texts_of("en"))
+            schedule = schedule._replace(
+                placements=[RoomPlacement(room, schedule.when) for room in _all_room_ids(allocation)]
+            )
+    dates = schedule_in_words(schedule, get_translations("en"))
     placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
-    return fields | filled(dates=dates, placements=placements)
+    return fields | non_empty_fields(dates=dates, placements=placements)
 
 
-def _people(allocation: Allocation) -> dict[str, Any]:
-    return filled(person=allocation.person, ended_by_person=allocation.ended_by_person)
+def _person_fields(allocation: Allocation) -> dict[str, Any]:
+    return non_empty_fields(person=allocation.person, ended_by_person=allocation.ended_by_person)
 
 
 def _has_dates(allocation: Allocation) -> bool:
@@ -200,12 +210,14 @@ def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
     details = (allocation.requirements or ANY).details
     if not (allocation.also or details):
         return {}
-    return filled(also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details))
+    return non_empty_fields(
+        also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details)
+    )
 
 
 def _dated_change_fields(history: RequestHistory, change: AllocationChange, output: str) -> dict[str, Any]:
     """Return an allocation's further names, its dates before and after a change, and its amended values."""
-    allocation, translate = change.allocation, texts_of("en")
+    allocation, translate = change.allocation, get_translations("en")
     if not (allocation.corrected or _has_dates(allocation)):
         return _descriptive_fields(allocation, output)
     request = allocation.request
@@ -218,17 +230,17 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
         amendments = amendments_in_words(
             revisions[0].before, revisions[-1].after, new_schedule.when.calendar, translate
         )
-    return _descriptive_fields(allocation, output) | filled(
+    return _descriptive_fields(allocation, output) | non_empty_fields(
         dates_before=change.before and schedule_in_words(old_schedule, translate),
         dates_after=change.after and schedule_in_words(new_schedule, translate), amended="; ".join(amendments),
     )  # fmt: skip
 
 
-def _rooms(allocation: Allocation) -> list[str]:
+def _all_room_ids(allocation: Allocation) -> list[str]:
     return allocation.classrooms + allocation.labs + allocation.mobile
 
 
-def _fields(allocation: Allocation) -> dict[str, Any]:
+def _allocation_fields(allocation: Allocation) -> dict[str, Any]:
     fields = dict(zip(_REQUIRED_FIELDS, _required_values(allocation), strict=True))
     if any(optional_values := _optional_values(allocation)):
         fields.update((name, value) for name, value in zip(OPTIONAL_FIELDS, optional_values, strict=True) if value)
@@ -236,8 +248,8 @@ def _fields(allocation: Allocation) -> dict[str, Any]:
 
 
 @lru_cache(maxsize=4_096)
-def _hours_cell(*meetings: str) -> str:
-    return hours_in_short(hours_of(meetings))
+def _format_hours_cell(*meetings: str) -> str:
+    return format_hours_compactly(parse_meeting_times(meetings))
 
 
 def _owner_cells(allocation: Allocation) -> dict[str, Any]:
@@ -248,7 +260,7 @@ def _owner_cells(allocation: Allocation) -> dict[str, Any]:
         "program name": allocation.program,
         "asked as": allocation.asked_as,
         "group": allocation.group,
-        "hours": _hours_cell(*allocation.hours) if allocation.hours else None,
+        "hours": _format_hours_cell(*allocation.hours) if allocation.hours else None,
         "weeks": ", ".join(allocation.weeks) or None,
         "transaction": allocation.transaction_id,
     }
@@ -256,16 +268,16 @@ def _owner_cells(allocation: Allocation) -> dict[str, Any]:
 
 def _allocation_row(allocation: Allocation) -> dict[str, Any]:
     return _owner_cells(allocation) | {
-        "confirmed": time_text(allocation.confirmed),
-        "corrected": time_cell(allocation.corrected),
+        "confirmed": format_timestamp(allocation.confirmed),
+        "corrected": format_time_cell(allocation.corrected),
         "moved from": allocation.moved_from,
-        "rooms": shortened(allocation.classrooms + allocation.labs),
-        "classrooms": shortened(allocation.classrooms),
-        "labs": shortened(allocation.labs),
-        "mobile": shortened(allocation.mobile),
+        "rooms": abbreviate_room_ids(allocation.classrooms + allocation.labs),
+        "classrooms": abbreviate_room_ids(allocation.classrooms),
+        "labs": abbreviate_room_ids(allocation.labs),
+        "mobile": abbreviate_room_ids(allocation.mobile),
         "state": allocation.state,
         "moved to": allocation.moved_to,
-        "ended": time_cell(allocation.ended),
+        "ended": format_time_cell(allocation.ended),
         "by": allocation.ended_by,
         "reason": allocation.reason,
     }
@@ -274,9 +286,9 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
 def _change_row(change: AllocationChange) -> dict[str, Any]:
     return _owner_cells(change.allocation) | {
         "change": change.change,
-        "before": shortened(change.before),
-        "after": shortened(change.after),
-        "changed": time_text(change.changed),
+        "before": abbreviate_room_ids(change.before),
+        "after": abbreviate_room_ids(change.after),
+        "changed": format_timestamp(change.changed),
         "by": change.changed_by,
         "reason": change.change_reason,
     }

@@ -7,12 +7,12 @@ from typing import Any
 import click
 
 from ops.log.log_point import LogPoint, at_option
-from ops.log.most_recent_log import from_longest_log, log_options
-from ops.rooms.allocation_output import print_allocations, print_records, time_cell
-from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
+from ops.log.most_recent_log import log_options, query_longest_log
+from ops.rooms.allocation_output import format_time_cell, print_allocations, print_records
+from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_options
 from ops.rooms.options.viewed_day import viewed_day
-from ops.rooms.options.write_back_option import WriteBackOptions, into_options, print_copy
-from ops.rooms.services.term_dates import break_text, calendar_fields, calendar_of
+from ops.rooms.options.write_back_option import WriteBackOptions, add_write_back_options, print_file_with_rooms
+from ops.rooms.services.term_dates import calendar_json_fields, find_term_calendar, format_term_break
 from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
@@ -31,8 +31,8 @@ TERM_FIELDS = (
 @click.command()
 @log_options
 @at_option
-@filter_options
-@into_options
+@add_filter_options
+@add_write_back_options
 @output_option(TABLE, JSON, CSV, XLSX)
 def allocations(
     cluster: ClusterOptions, at: LogPoint | None, selected: AllocationFilter, into: WriteBackOptions, output: str
@@ -85,13 +85,13 @@ def allocations(
     """
     into.check(selected, output)
 
-    def show(history: RequestHistory) -> None:
+    def print_from_history(history: RequestHistory) -> None:
         if into.path is None:
-            print_allocations(history, selected, output, selected.first_day(history, at))
+            print_allocations(history, selected, output, selected.first_day_to_show(history, at))
         else:
-            print_copy(into, history, selected, cluster, selected.first_day(history, at))
+            print_file_with_rooms(into, history, selected, cluster, selected.first_day_to_show(history, at))
 
-    from_longest_log(cluster, RequestHistory(), selected.check, at=at, show=show)
+    query_longest_log(cluster, RequestHistory(), selected.check, at=at, show=print_from_history)
 
 
 @click.command("list")
@@ -110,7 +110,7 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
       aulario term list cluster/server-a -o json
     """
 
-    def rows(history: RequestHistory) -> list[dict[str, Any]]:
+    def build_term_rows(history: RequestHistory) -> list[dict[str, Any]]:
         allocations = AllocationHistory(history, viewed_day(history))
         return [
             (
@@ -118,11 +118,11 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
                 if output == TABLE
                 else _term_fields(name, summary)
             )
-            | _date_fields(calendar_of(history, name, {}), output)
-            for name, summary in allocations.use().items()
+            | _date_fields(find_term_calendar(history, name, {}), output)
+            for name, summary in allocations.term_summaries().items()
         ]
 
-    terms = from_longest_log(cluster, RequestHistory(), rows)
+    terms = query_longest_log(cluster, RequestHistory(), build_term_rows)
     dates = DATE_FIELDS if any("first" in term for term in terms) else ()
     if output == TABLE:
         columns = (*TERM_COLUMNS, *dates)
@@ -134,11 +134,11 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
 def _date_fields(calendar: TermCalendar | None, output: str) -> dict[str, Any]:
     if calendar is None:
         return {}
-    fields = calendar_fields(calendar)
+    fields = calendar_json_fields(calendar)
     if output == TABLE:
         fields["pauses"] = len(calendar.breaks)
     elif output != JSON:
-        fields["pauses"] = "; ".join(map(break_text, calendar.breaks))
+        fields["pauses"] = "; ".join(map(format_term_break, calendar.breaks))
     return fields
 
 
@@ -162,8 +162,8 @@ def _term_row(term_name: str, summary: TermSummary, in_use: tuple[int, int]) -> 
     classrooms, labs = summary.totals
     return {
         **_term_fields(term_name, summary),
-        "opened": time_cell(summary.opened),
-        "closed": time_cell(summary.closed),
+        "opened": format_time_cell(summary.opened),
+        "closed": format_time_cell(summary.closed),
         "classrooms": f"{in_use[0]} of {classrooms}",
         "labs": f"{in_use[1]} of {labs}",
     }

@@ -9,25 +9,25 @@ from uuid import uuid4
 import click
 from click.core import ParameterSource
 
-from ops.cluster.keys import named_principal
+from ops.cluster.keys import parse_principal
 from ops.rooms.correction_submission import (
     ENGLISH,
     CorrectionDraft,
     SubmissionOptions,
-    read_draft,
+    build_draft_from_log,
     retry_options,
-    submit,
+    submit_correction,
 )
 from ops.rooms.operator_requests import OPERATOR
-from ops.rooms.options.booking_times import dates_typed
+from ops.rooms.options.booking_times import parse_dates_option
 from ops.rooms.options.correction_scope import ScopeOptions
-from ops.rooms.options.meeting_times import hours_typed, weeks_typed
+from ops.rooms.options.meeting_times import parse_hours_option, parse_weeks_option
 from ops.rooms.services.booking_editor import BookingEditor
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.terminal.abbreviations import full_id
+from ops.terminal.abbreviations import expand_abbreviated_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option, require_name
-from ops.terminal.output import printable
+from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option, require_valid_name
+from ops.terminal.output import printable_text
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.requirements import NamedTexts
@@ -78,14 +78,14 @@ class NewValues(NamedTuple):
         return reasons[0] if len(reasons) == 1 else "request amended"
 
 
-def amend(
+def amend_request(
     changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
     term: str | None, values: NewValues, limits: ScopeOptions, transaction_id: str | None, reason: str | None,
     is_dry_run: bool,
 ) -> None:  # fmt: skip
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
-    actor = OPERATOR if principal is None else named_principal(principal)
+    actor = OPERATOR if principal is None else parse_principal(principal)
     sender = SubmissionOptions(actor, cluster, output, is_dry_run)
     if not values.retry_options() and (limits.first == limits.last or limits.during):
         raise click.UsageError(
@@ -94,16 +94,18 @@ def amend(
         )
     if values.restores and (len(values.retry_options()) > 1 or not limits.first or limits.first != limits.last):
         raise click.UsageError("--restore requires --on, and cannot be combined with other changes")
-    weeks_typed(values.weeks)  # report a typing error before the log is read
+    parse_weeks_option(values.weeks)  # report a typing error before the log is read
     if values.name:
-        require_name("--name", values.name)
+        require_valid_name("--name", values.name)
     if reason is not None:
-        require_name("--reason", reason)
-    cluster.configuration()  # sets the time zone, on which today's date depends
-    scope = limits.scope()
+        require_valid_name("--reason", reason)
+    cluster.load_configuration()  # sets the time zone, on which today's date depends
+    scope = limits.to_scope()
 
-    def build(history: RequestHistory) -> CorrectionDraft:
-        lifecycle = _confirmed_request(history, full_id(changed, history.transaction_ids(faculty_id)), faculty_id, term)
+    def build_draft(history: RequestHistory) -> CorrectionDraft:
+        lifecycle = _find_confirmed_request(
+            history, expand_abbreviated_id(changed, history.transaction_ids(faculty_id)), faculty_id, term
+        )
         base = CorrectPlacements(
             transaction_id or str(uuid4()), lifecycle.term, str(actor), reason or values.default_reason
         )
@@ -115,31 +117,37 @@ def amend(
         current = current_booking(history, lifecycle.faculty_id, lifecycle.transaction_id)
         assert current is not None, "the request is confirmed"
         try:
-            return CorrectionDraft.of(history, _command(base, current[1], values, scope), retry_command)
+            return CorrectionDraft.from_history(
+                history, _build_amendment_command(base, current[1], values, scope), retry_command
+            )
         except InvalidCorrection as error:
-            return CorrectionDraft.of(history, base, retry_command, error.text(ENGLISH))
+            return CorrectionDraft.from_history(history, base, retry_command, error.text(ENGLISH))
 
-    submit(read_draft(cluster, build, is_retry=transaction_id is not None and not is_dry_run), sender)
+    submit_correction(
+        build_draft_from_log(cluster, build_draft, is_retry=transaction_id is not None and not is_dry_run), sender
+    )
 
 
-def _command(base: CorrectPlacements, booking: Booking, values: NewValues, scope: CorrectionScope) -> CorrectPlacements:
+def _build_amendment_command(
+    base: CorrectPlacements, booking: Booking, values: NewValues, scope: CorrectionScope
+) -> CorrectPlacements:
     """Raise InvalidCorrection or click.UsageError."""
     editor = BookingEditor(booking, base)
     if not values.retry_options():
-        return editor.change_range(scope)
+        return editor.change_date_range(scope)
     if values.restores:
         assert scope.first is not None, "--restore requires --on"
-        return editor.restore(scope.first, during=scope.hours)
+        return editor.restore_meeting(scope.first, during=scope.hours)
     scope.check(base.term, booking.calendar)
-    times_text, weeks = values.when, weeks_typed(values.weeks)
+    times_text, weeks = values.when, parse_weeks_option(values.weeks)
     is_one_day = scope.first is not None and scope.first == scope.last
     if times_text is not None and is_one_day and _TIMES_ONLY.fullmatch(times_text):
         times_text = f"{scope.first} {times_text}"
-    dates, _ = dates_typed(times_text or "", weeks, lambda: booking.calendar)
-    hours = () if dates else hours_typed(times_text, weeks or booking.requirements.weeks, is_quiet=is_one_day)
+    dates, _ = parse_dates_option(times_text or "", weeks, lambda: booking.calendar)
+    hours = () if dates else parse_hours_option(times_text, weeks or booking.requirements.weeks, is_quiet=is_one_day)
     if scope.hours and not dates:
         raise click.UsageError("--during chooses the meeting to move; give its new date and time with --when")
-    return editor.change(
+    return editor.build_amendment(
         scope,
         seats=values.seats,
         hours=hours or None,
@@ -160,21 +168,23 @@ def _reject_other_options() -> None:
             raise click.UsageError(f"--change cannot be combined with {name}")
 
 
-def _confirmed_request(
+def _find_confirmed_request(
     history: RequestHistory, transaction_id: str, faculty_id: int | None, term: str | None
 ) -> RequestLifecycle:
     lifecycles = [
-        lifecycle for lifecycle in RequestQuery(history).with_id(transaction_id)
+        lifecycle for lifecycle in RequestQuery(history).find_by_id(transaction_id)
         if faculty_id in (None, lifecycle.faculty_id) and term in (None, lifecycle.term)
     ]  # fmt: skip
     confirmed, name = (
         [lifecycle for lifecycle in lifecycles if lifecycle.result == CONFIRMED],
-        printable(transaction_id),
+        printable_text(transaction_id),
     )
     if len(confirmed) > 1:
         raise CommandExit(f"several requests have the transaction id {name}; add --faculty", REFUSED)
     if confirmed:
         return confirmed[0]
     if lifecycles:
-        raise CommandExit(f"cannot change {printable(lifecycles[-1].called)}: it has no allocation now", REFUSED)
+        raise CommandExit(
+            f"cannot change {printable_text(lifecycles[-1].display_label)}: it has no allocation now", REFUSED
+        )
     raise CommandExit(f"no request has the transaction id {name}; aulario allocations lists the ids", REFUSED)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ops.terminal.output import printable, time_text
+from ops.terminal.output import format_timestamp, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.history.store import RequestHistory
 
@@ -11,5 +11,5 @@ def print_closed_term_note(history: RequestHistory, term_name: str, remedy: str)
     """If the term is closed, print to stderr when that happened, and `remedy`."""
     term = history.terms.get(term_name)
     if term is not None and term.closed_seq is not None:
-        closed_at = time_text(history.ts_us(term.closed_seq))
-        echo(f"note: term {printable(term_name)} was closed at {closed_at}; {remedy}", err=True)
+        closed_at = format_timestamp(history.ts_us(term.closed_seq))
+        echo(f"note: term {printable_text(term_name)} was closed at {closed_at}; {remedy}", err=True)

@@ -9,26 +9,32 @@ from typing import Final, NamedTuple, NoReturn
 import click
 
 from es.replication.fold import Fold
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt, Res
-from ops.log.committed_history import read_after
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.operator_requests import ReplyDetails, ReplyOptions, ask, check, keys_again
+from ops.log.committed_history import read_once_committed
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.operator_requests import (
+    ReplyDetails,
+    ReplyOptions,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
 from ops.rooms.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
-from ops.rooms.services.corrections import conflicts
-from ops.rooms.services.effect_records import effect_fields
-from ops.rooms.services.server_requests import request_of
+from ops.rooms.services.corrections import find_concurrent_changes
+from ops.rooms.services.effect_records import effects_to_json
+from ops.rooms.services.server_requests import command_to_request
 from ops.rooms.services.shared_closures import moves_before_closing
-from ops.rooms.services.term_dates import calendar_of
+from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
-from ops.terminal.output import JSON, print_json, printable
+from ops.terminal.output import JSON, print_json, printable_text
 from ops.terminal.time_zone import today
 from ops.terminal.wrapping import echo
-from ops.text.corrections import closures_in_words, state_in_words
+from ops.text.corrections import closures_in_words, section_state_in_words
 from ops.text.effects import effects_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.commands import (
     OVERTAKEN,
     CorrectPlacements,
@@ -41,7 +47,7 @@ from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 
-ENGLISH: Final = texts_of("en")
+ENGLISH: Final = get_translations("en")
 
 dry_run_option = click.option(
     "--dry-run", "is_dry_run", is_flag=True, help="Show the result without changing anything."
@@ -72,49 +78,58 @@ class CorrectionDraft(NamedTuple):
     during: str = ""
 
     @staticmethod
-    def of(
+    def from_history(
         history: RequestHistory, command: CorrectPlacements, retry_command: str, problem: str = ""
     ) -> CorrectionDraft:
-        return CorrectionDraft(command, retry_command, calendar_of(history, command.term, {}), history.seq, problem)
+        return CorrectionDraft(
+            command, retry_command, find_term_calendar(history, command.term, {}), history.seq, problem
+        )
 
 
-def read_draft(
+def build_draft_from_log(
     cluster: ClusterOptions, build: Callable[[RequestHistory], CorrectionDraft], *, is_retry: bool
 ) -> CorrectionDraft:
     """Call `build` with the newest local log. Raise CommandExit if it finds a problem, unless this is a retry."""
-    draft = from_longest_log(cluster, RequestHistory(), build, quiet=True)
+    draft = query_longest_log(cluster, RequestHistory(), build, quiet=True)
     if draft.problem and not is_retry:
-        raise CommandExit(printable(draft.problem), REFUSED)
+        raise CommandExit(printable_text(draft.problem), REFUSED)
     return draft
 
 
 def retry_options(command: CorrectPlacements, sender: SubmissionOptions) -> tuple[str, ...]:
     """Return the options that every retry command ends with."""
     transaction = pasteable_option("--transaction-id", command.transaction_id)
-    return transaction, sender.cluster.where, keys_again(sender.principal)
+    return transaction, sender.cluster.cluster_flag, principal_retry_option(sender.principal)
 
 
-def submit(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
+def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
     """Send a correction or a release, print the reply and raise click's Exit with the status."""
-    request = request_of(draft.command)
-    check(request, sender.principal)
+    request = command_to_request(draft.command)
+    validate_request(request, sender.principal)
     if sender.is_dry_run:
-        _preview(draft, sender)
+        _preview_and_exit(draft, sender)
 
-    def details(receipt: Receipt | None) -> ReplyDetails:
+    def reply_details(receipt: Receipt | None) -> ReplyDetails:
         if draft.problem and receipt is None:
-            raise CommandExit(printable(draft.problem), REFUSED)
-        return _details(draft, read_effects(sender.cluster, draft.command, receipt), sender.output)
+            raise CommandExit(printable_text(draft.problem), REFUSED)
+        return _build_reply_details(draft, read_effects(sender.cluster, draft.command, receipt), sender.output)
 
-    options = ReplyOptions(draft.again, sender.cluster.where, sender.output)
-    config = sender.cluster.configuration()
-    ask(config, request, sender.principal, options, details, lambda refusal: list(_explain(refusal, draft, sender)))
+    options = ReplyOptions(draft.again, sender.cluster.cluster_flag, sender.output)
+    config = sender.cluster.load_configuration()
+    send_and_print_reply(
+        config,
+        request,
+        sender.principal,
+        options,
+        reply_details,
+        lambda refusal: list(_explain_refusal(refusal, draft, sender)),
+    )
 
 
-def try_command(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
+def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
     """Dry-run a command on the newest local log."""
-    state = Fold([rooms_of(cluster.configuration())])
-    return from_longest_log(cluster, state, partial(dry_run, command=command, today=today()), quiet=True)
+    state = Fold([configured_machine(cluster.load_configuration())])
+    return query_longest_log(cluster, state, partial(dry_run, command=command, today=today()), quiet=True)
 
 
 def read_effects(
@@ -122,7 +137,7 @@ def read_effects(
 ) -> Sequence[BookingEffect] | None:
     """Return the effects of an applied command, or None if no log on this machine has its event."""
     seq = 0 if receipt is None else receipt.seq
-    return read_after(cluster, seq, partial(applied_effects, command=command, seq=seq, today=today()))
+    return read_once_committed(cluster, seq, partial(applied_effects, command=command, seq=seq, today=today()))
 
 
 def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: str) -> NoReturn:
@@ -139,47 +154,54 @@ def effect_details(effects: Sequence[BookingEffect] | None, output: str) -> Repl
         echo("note: this machine has no up-to-date log, so the affected meetings cannot be listed", err=True)
         return ReplyDetails({"sections": []}, ())
     if output == JSON:
-        return ReplyDetails({"sections": effect_fields(effects)}, ())
+        return ReplyDetails({"sections": effects_to_json(effects)}, ())
     lines = (f"section      {effect.name}: {text}" for effect in effects for text in effects_in_words(effect, ENGLISH))
-    return ReplyDetails({}, list(map(printable, lines)))
+    return ReplyDetails({}, list(map(printable_text, lines)))
 
 
-def _preview(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
-    command, result = draft.command, try_command(sender.cluster, draft.command)
+def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
+    command, result = draft.command, dry_run_on_local_log(sender.cluster, draft.command)
     if (refusal := result.refusal) is not None:
-        lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain(refusal, draft, sender)
-        raise CommandExit("\n".join(map(printable, lines)), REFUSED)
+        lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
+        raise CommandExit("\n".join(map(printable_text, lines)), REFUSED)
     fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
-    print_dry_run(fields, _details(draft, result.effects, sender.output), sender.output)
+    print_dry_run(fields, _build_reply_details(draft, result.effects, sender.output), sender.output)
 
 
-def _details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+def _build_reply_details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
     details = effect_details(effects, output)
     closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
-    return details._replace(lines=[*(printable(f"rooms        {text}") for text in closures), *details.lines])
+    return details._replace(lines=[*(printable_text(f"rooms        {text}") for text in closures), *details.lines])
 
 
-def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
+def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
     """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
     command, reason = draft.command, refusal.reason
     if isinstance(command, Release):
         return
     if refusal.code == OVERTAKEN and draft.seq:
-        concurrent_changes = from_longest_log(
-            sender.cluster, RequestHistory(), lambda history: conflicts(history, command, draft.seq), quiet=True
+        concurrent_changes = query_longest_log(
+            sender.cluster,
+            RequestHistory(),
+            lambda history: find_concurrent_changes(history, command, draft.seq),
+            quiet=True,
         )
         for old_section, new_section in concurrent_changes:
-            yield printable(f"was          {old_section.names[0]}: {state_in_words(old_section, ENGLISH)}")
-            yield printable(f"is now       {old_section.names[0]}: {state_in_words(new_section, ENGLISH)}")
+            yield printable_text(f"was          {old_section.names[0]}: {section_state_in_words(old_section, ENGLISH)}")
+            yield printable_text(f"is now       {old_section.names[0]}: {section_state_in_words(new_section, ENGLISH)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
         yield "First move the other term's meetings, then close the room again:"
         find_moves = partial(moves_before_closing, command=command)
-        for term, room, first, last in from_longest_log(sender.cluster, RequestHistory(), find_moves, quiet=True):
+        for term, room, first, last in query_longest_log(sender.cluster, RequestHistory(), find_moves, quiet=True):
             scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during
-            sent_by = pasteable_option("--reason", command.reason), sender.cluster.where, keys_again(sender.principal)
-            yield printable(f"  {pasteable_command('room move', (room,), *scope, *sent_by)}")
+            sent_by = (
+                pasteable_option("--reason", command.reason),
+                sender.cluster.cluster_flag,
+                principal_retry_option(sender.principal),
+            )
+            yield printable_text(f"  {pasteable_command('room move', (room,), *scope, *sent_by)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
-            yield from (printable(f"no room      {name}") for name in names)
+            yield from (printable_text(f"no room      {name}") for name in names)
         remedy = "" if command.amendments else " Add --allow-unplaced to leave those meetings without a room."
         yield f"Nothing was changed.{remedy}"

@@ -7,14 +7,14 @@ from contextlib import suppress
 
 from es.errors import LogError
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.log.most_recent_log import from_longest_log
-from ops.terminal.abbreviations import short_ids
+from ops.log.most_recent_log import query_longest_log
+from ops.terminal.abbreviations import abbreviate_ids
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command
-from ops.terminal.output import count, printable
+from ops.terminal.output import format_count, printable_text
 from ops.terminal.wrapping import terminal_width
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.explanations import ResultExplanation, reason_of
+from projections.rooms.queries.explanations import ResultExplanation, build_explanation
 from projections.rooms.queries.requests import RequestQuery
 
 
@@ -22,33 +22,35 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
     """Return the lines that follow a denial. The free rooms are counted only if a log on this machine has the event."""
     transaction_id = denial.transaction_id
     denied_seq = None if denial.receipt is None else denial.receipt.seq
-    requested_line = f"requested    {_rooms(request.classrooms, request.labs, request.labs > 0)}"
+    requested_line = f"requested    {_format_room_counts(request.classrooms, request.labs, request.labs > 0)}"
 
-    def read(history: RequestHistory) -> tuple[ResultExplanation, str] | None:
-        for lifecycle in RequestQuery(history).with_id(transaction_id):
+    def read_explanation(history: RequestHistory) -> tuple[ResultExplanation, str] | None:
+        for lifecycle in RequestQuery(history).find_by_id(transaction_id):
             if (lifecycle.faculty_id, lifecycle.number) == (faculty_id, denied_seq):
-                abbreviations = short_ids([transaction_id], history.transaction_ids())
-                return reason_of(history, lifecycle.number), abbreviations[transaction_id]
+                abbreviations = abbreviate_ids([transaction_id], history.transaction_ids())
+                return build_explanation(history, lifecycle.number), abbreviations[transaction_id]
         return None
 
     explanation = None
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
-        explanation = from_longest_log(cluster, RequestHistory(), read, quiet=True)
+        explanation = query_longest_log(cluster, RequestHistory(), read_explanation, quiet=True)
     if explanation is None:
         command = pasteable_command("explain", [transaction_id])
-        return requested_line, printable(f"details      on a server, run: {command}")
+        return requested_line, printable_text(f"details      on a server, run: {command}")
     reason, short_id = explanation
     # A retry gets the original result whatever its arguments, so the requested numbers come from the log too.
     has_labs = reason.asked_labs > 0
     qualifier = "" if reason.fit is None else " that meet the requirements"
-    command = pasteable_command("explain", [transaction_id if terminal_width() is None else short_id], cluster.where)
+    command = pasteable_command(
+        "explain", [transaction_id if terminal_width() is None else short_id], cluster.cluster_flag
+    )
     return (
-        f"requested    {_rooms(reason.asked_classrooms, reason.asked_labs, has_labs)}",
-        f"free         {_rooms(reason.free_classrooms, reason.free_labs, has_labs)}{qualifier}",
-        printable(f"details      {command}"),
+        f"requested    {_format_room_counts(reason.asked_classrooms, reason.asked_labs, has_labs)}",
+        f"free         {_format_room_counts(reason.free_classrooms, reason.free_labs, has_labs)}{qualifier}",
+        printable_text(f"details      {command}"),
     )
 
 
-def _rooms(classrooms: int, labs: int, shows_labs: bool) -> str:
-    return count(classrooms, "classroom") + (f" and {count(labs, 'lab')}" if shows_labs else "")
+def _format_room_counts(classrooms: int, labs: int, shows_labs: bool) -> str:
+    return format_count(classrooms, "classroom") + (f" and {format_count(labs, 'lab')}" if shows_labs else "")

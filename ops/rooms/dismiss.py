@@ -10,8 +10,16 @@ import click
 from es.name_validation import fold_for_search
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.operator_requests import FACULTY_ID, ReplyDetails, ReplyOptions, as_option, ask, check, keys_again
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.operator_requests import (
+    FACULTY_ID,
+    ReplyDetails,
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
 from ops.terminal.abbreviations import may_be_abbreviated
 from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
 from ops.terminal.options import (
@@ -20,9 +28,9 @@ from ops.terminal.options import (
     cluster_options,
     pasteable_command,
     pasteable_option,
-    require_name,
+    require_valid_name,
 )
-from ops.terminal.output import JSON, TABLE, output_option, printable
+from ops.terminal.output import JSON, TABLE, output_option, printable_text
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.requirements import ANY
@@ -62,34 +70,38 @@ def dismiss(
       aulario dismiss "Fisiología 01" --reason "taught online" --dir cluster
       aulario dismiss 362546fd --as faculty:1
     """
-    config = cluster.configuration()
-    require_name("--reason", reason)
-    denials = from_longest_log(
+    config = cluster.load_configuration()
+    require_valid_name("--reason", reason)
+    denials = query_longest_log(
         cluster, RequestHistory(), lambda history: _matching_denials(history, request, faculty_id), quiet=True
     )
     if not denials:
-        problem = f"no denied request {printable(request)} awaits a decision"
-        raise CommandExit(f"{problem}; `{pasteable_command('today', (), cluster.where)}` lists those that do", REFUSED)
+        problem = f"no denied request {printable_text(request)} awaits a decision"
+        raise CommandExit(
+            f"{problem}; `{pasteable_command('today', (), cluster.cluster_flag)}` lists those that do", REFUSED
+        )
     if len(denials) > 1:
         lines = (
-            printable(f"  {denial.transaction_id}  faculty {denial.faculty_id}, {denial.term}  {denial.hours}")
+            printable_text(f"  {denial.transaction_id}  faculty {denial.faculty_id}, {denial.term}  {denial.hours}")
             for denial in denials
         )
-        problem = f"{len(denials)} denied requests match {printable(request)}; name one by its id and --faculty:"
+        problem = f"{len(denials)} denied requests match {printable_text(request)}; name one by its id and --faculty:"
         raise CommandExit("\n".join((problem, *lines)), USAGE)
     [denial] = denials
     key = denial.faculty_id, denial.transaction_id
     message = correction_request(
         CorrectPlacements(str(uuid.uuid4()), denial.term, str(principal), reason, dismisses=(key,))
     )
-    check(message, principal)
-    options = f"--faculty {denial.faculty_id}", pasteable_option("--reason", reason), cluster.where
-    retry_command = pasteable_command("dismiss", [denial.transaction_id], *options, keys_again(principal))
+    validate_request(message, principal)
+    options = f"--faculty {denial.faculty_id}", pasteable_option("--reason", reason), cluster.cluster_flag
+    retry_command = pasteable_command("dismiss", [denial.transaction_id], *options, principal_retry_option(principal))
     details = ReplyDetails(
         {"dismissed": {"faculty_id": denial.faculty_id, "transaction_id": denial.transaction_id}},
-        [printable(f"dismissed    {denial.name}")],
+        [printable_text(f"dismissed    {denial.name}")],
     )
-    ask(config, message, principal, ReplyOptions(retry_command, cluster.where, output), lambda _: details)
+    send_and_print_reply(
+        config, message, principal, ReplyOptions(retry_command, cluster.cluster_flag, output), lambda _: details
+    )
 
 
 def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None) -> list[_Denial]:
@@ -97,13 +109,13 @@ def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None
     open_terms = [name for name, term in history.terms.items() if term.closed_seq is None]
     rows = [row for term in open_terms for row in open_denials(history, term)]
     # A retry names the complete id, and must succeed even if the first attempt did.
-    rows += [row for row in history.rows_with(text) if row in history.dismissed]
+    rows += [row for row in history.rows_with_id(text) if row in history.dismissed]
     denials = []
     for row in rows:
         transaction_id, names = history.transaction_id(row), names_of_row(history, row)
         has_id = transaction_id == text or (may_be_abbreviated(text) and transaction_id.startswith(text.lower()))
         has_name = fold_for_search(text) in map(fold_for_search, names)
-        owner, parameters = history.asker_of(row).faculty_id, history.wish_of(row)
+        owner, parameters = history.requester_of(row).faculty_id, history.parameters_of(row)
         if (has_id or has_name) and faculty_id in (None, owner):
             hours = ", ".join(hour_texts((parameters.fit or ANY).hours))
             denials.append(_Denial(parameters.term, owner, transaction_id, names[0], hours))

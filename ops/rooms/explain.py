@@ -10,26 +10,35 @@ from typing import Any, NamedTuple
 import click
 
 from es.name_validation import fold_for_search
-from ops.log.most_recent_log import from_longest_log, log_options
+from ops.log.most_recent_log import log_options, query_longest_log
 from ops.rooms.options.viewed_day import viewed_day
-from ops.rooms.services.placement_fields import filled, placement_fields
-from ops.terminal.abbreviations import full_id
+from ops.rooms.services.placement_fields import non_empty_fields, placement_fields
+from ops.terminal.abbreviations import expand_abbreviated_id
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
-from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_table, printable, time_text
+from ops.terminal.output import (
+    JSON,
+    TABLE,
+    format_count,
+    format_timestamp,
+    output_option,
+    print_json,
+    print_table,
+    printable_text,
+)
 from ops.terminal.wrapping import echo
-from ops.text.dates import limits_in_words, meetings_in_words
-from ops.text.meeting_times import when_in_words
+from ops.text.dates import date_limits_in_words, meetings_in_words
+from ops.text.meeting_times import hours_as_phrase
 from ops.text.placements import closures_in_words, placements_in_words, schedule_in_words
-from ops.text.requests import LifecycleStep, in_words, rooms_in_words, steps
-from ops.text.room_ranges import shortened
-from ops.text.shortfalls import BlockedRow, blocked_rows, remedy_in_words
-from ops.text.translations import texts_of
+from ops.text.requests import LifecycleStep, describe_lifecycle_steps, result_reason_in_words, room_counts_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.shortfalls import BlockedRow, blocked_room_rows, remedy_in_words
+from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.meeting_times import hour_texts, is_scheduled, week_texts, weeks_in
+from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.history.store import HELD, RequestHistory
-from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, reason_of
+from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, build_explanation
 from projections.rooms.queries.request_schedules import (
     Booking,
     Schedule,
@@ -88,41 +97,41 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
 
-    def read(history: RequestHistory) -> Explanations:
-        return _find(history, what, viewed_day(history))
+    def read_explanations(history: RequestHistory) -> Explanations:
+        return _find_and_explain(history, what, viewed_day(history))
 
-    explanations = from_longest_log(cluster, RequestHistory(), read)
+    explanations = query_longest_log(cluster, RequestHistory(), read_explanations)
     if output == JSON:
         for explanation in explanations.explained:
-            print_json(_fields(explanation))
+            print_json(_explanation_json_fields(explanation))
         return
     if explanations.about is not None:
         echo(explanations.about)
     for index, explanation in enumerate(explanations.explained):
         if index or explanations.about is not None:
             click.echo()
-        echo("\n".join(_lines(explanation)))
+        echo("\n".join(_explanation_lines(explanation)))
         _print_shortfall(explanation)
     if explanations.more:
-        omitted_text = count(explanations.more, "older request")
+        omitted_text = format_count(explanations.more, "older request")
         echo(f"\n{omitted_text} left out: `aulario allocations --all` has those that got rooms.")
 
 
-def _find(history: RequestHistory, search_text: str, today: date) -> Explanations:
+def _find_and_explain(history: RequestHistory, search_text: str, today: date) -> Explanations:
     """Explain the requests of the named transaction, room or program. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
-    lifecycles = sorted(requests.with_id(search_text, today), reverse=True)
+    lifecycles = sorted(requests.find_by_id(search_text, today), reverse=True)
     room_status = None
-    if not lifecycles and (room := _room(history, search_text)) is not None:
+    if not lifecycles and (room := _find_room_id(history, search_text)) is not None:
         tenures = RoomStatusQuery(history).history(room)
         lifecycles = [
             lifecycle
             for tenure in reversed(tenures)
-            if (lifecycle := requests.story(tenure.request, today)) is not None
+            if (lifecycle := requests.lifecycle_of(tenure.request, today)) is not None
         ]
-        state = _state(history, room, today, was_allocated=bool(lifecycles))
+        state = _describe_room_state(history, room, today, was_allocated=bool(lifecycles))
         notes = _describe_closures(history, room, today) + _describe_reservation(history, room)
-        room_status = f"{printable(room)} {state}.{notes}"
+        room_status = f"{printable_text(room)} {state}.{notes}"
     elif not lifecycles:
         lifecycles = [
             lifecycle
@@ -136,7 +145,7 @@ def _find(history: RequestHistory, search_text: str, today: date) -> Explanation
         ]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
         lifecycles = lifecycles or sorted(
-            requests.with_id(full_id(search_text, history.transaction_ids()), today), reverse=True
+            requests.find_by_id(expand_abbreviated_id(search_text, history.transaction_ids()), today), reverse=True
         )
         lifecycles = lifecycles or [
             lifecycle for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
@@ -144,11 +153,11 @@ def _find(history: RequestHistory, search_text: str, today: date) -> Explanation
         ]  # fmt: skip
         if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {search_text!r}", USAGE)
-    explained = [_explained(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]
+    explained = [_explain_request(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
 
-def _state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
+def _describe_room_state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
     status, states, closed_in = RoomStatusQuery(history), set[str](), list[str]()
     term_of_booking: dict[Booking, str] = {}
@@ -164,33 +173,35 @@ def _state(history: RequestHistory, room: str, today: date, *, was_allocated: bo
         if states == {CLOSED}:
             return "is closed"
         if SHARED in states:
-            return f"is closed in {printable(', '.join(closed_in))}" if closed_in else "has no bookings"
+            return f"is closed in {printable_text(', '.join(closed_in))}" if closed_in else "has no bookings"
         return "is free" if was_allocated else "is free and has never been allocated"
     return _describe_bookings(history, term_of_booking)
 
 
 def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking, str]) -> str:
     """Say who has a room as the end of a sentence, such as "belongs to Física"."""
-    is_shared = any(booking.when.hours or not booking.when.is_whole for booking in term_of_booking)
-    names_terms, translate = len(set(term_of_booking.values())) > 1, texts_of(LANGUAGE)
+    is_shared = any(booking.when.hours or not booking.when.covers_all_times for booking in term_of_booking)
+    names_terms, translate = len(set(term_of_booking.values())) > 1, get_translations(LANGUAGE)
     descriptions = []
     for booking, term_name in islice(term_of_booking.items(), SHOWN_MAX):
-        lifecycle = RequestQuery(history).story(booking.request)
+        lifecycle = RequestQuery(history).lifecycle_of(booking.request)
         assert lifecycle is not None, "a room is given by a request"
         if is_shared:
-            has_own_dates = booking.when.calendar is not None and is_scheduled(booking.when.hours)
-            is_limited = not booking.when.is_whole or has_own_dates or limits_in_words(booking.when, translate)
+            has_own_dates = booking.when.calendar is not None and has_weeks_per_meeting(booking.when.hours)
+            is_limited = (
+                not booking.when.covers_all_times or has_own_dates or date_limits_in_words(booking.when, translate)
+            )
             times_text = (
                 f"({meetings_in_words(booking.when, translate)})"
                 if is_limited
-                else when_in_words(booking.when.hours, translate)
+                else hours_as_phrase(booking.when.hours, translate)
             )
-            description = f"{printable(lifecycle.called)} {times_text}"
+            description = f"{printable_text(lifecycle.display_label)} {times_text}"
         else:
             description = (
-                f"{'is held for' if lifecycle.result == HELD else 'belongs to'} {printable(lifecycle.program)}"
+                f"{'is held for' if lifecycle.result == HELD else 'belongs to'} {printable_text(lifecycle.program)}"
             )
-        descriptions.append(f"{description} in {printable(term_name)}" if names_terms else description)
+        descriptions.append(f"{description} in {printable_text(term_name)}" if names_terms else description)
     if len(term_of_booking) > SHOWN_MAX:
         descriptions.append(f"{len(term_of_booking) - SHOWN_MAX} more")
     return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
@@ -207,7 +218,9 @@ def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
                 for single, closure in limited_closures(history, term.name, today=today).items()
                 if single in part_ids
             ]
-    return "".join(f" {printable(sentence)}." for sentence in closures_in_words(closures, texts_of(LANGUAGE)))
+    return "".join(
+        f" {printable_text(sentence)}." for sentence in closures_in_words(closures, get_translations(LANGUAGE))
+    )
 
 
 def _describe_reservation(history: RequestHistory, room: str) -> str:
@@ -216,27 +229,27 @@ def _describe_reservation(history: RequestHistory, room: str) -> str:
     kept_for = {
         str(faculty): None
         for catalog in catalogs
-        for offered_room in catalog.offered
+        for offered_room in catalog.current_rooms
         if offered_room.id == room
         for faculty in offered_room.kept_for
     }
-    return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
+    return f" It is kept for {printable_text(', '.join(kept_for))}." if kept_for else ""
 
 
-def _room(history: RequestHistory, name: str) -> str | None:
+def _find_room_id(history: RequestHistory, name: str) -> str | None:
     terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
     ids += [(former_id, term.catalog.ids[position]) for term in terms for former_id, position in term.former.items()]
     return next((room for known_id, room in ids if fold_for_search(known_id) == fold_for_search(name)), None)
 
 
-def _explained(
+def _explain_request(
     history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date
 ) -> ExplainedRequest:
-    reason = reason_of(history, lifecycle.number)
-    other_requests = [other for number in reason.others if (other := requests.story(number)) is not None]
-    shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
-    lifecycle_steps = list(steps(history, lifecycle, translate))
+    reason = build_explanation(history, lifecycle.number)
+    other_requests = [other for number in reason.others if (other := requests.lifecycle_of(number)) is not None]
+    shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), get_translations(LANGUAGE)
+    lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle, translate))
     people = []
     for seq in dict.fromkeys(step.seq for step in lifecycle_steps):
         if (attribution := history.attribution(seq)) is not None and attribution.name:
@@ -248,43 +261,45 @@ def _explained(
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
         steps=lifecycle_steps,
-        blocked=blocked_rows(history, lifecycle, shortfall.blocked, translate),
+        blocked=blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
         past=past_placements_of(history, lifecycle.number),
         people=people,
     )
 
 
-def _lines(explanation: ExplainedRequest) -> Iterator[str]:
-    lifecycle, translate = explanation.lifecycle, texts_of(LANGUAGE)
-    yield printable(f"{lifecycle.called}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
-    yield f"transaction  {printable(lifecycle.transaction_id)}"
+def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
+    lifecycle, translate = explanation.lifecycle, get_translations(LANGUAGE)
+    yield printable_text(f"{lifecycle.display_label}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
+    yield f"transaction  {printable_text(lifecycle.transaction_id)}"
     for title, rooms in (
         ("classrooms", lifecycle.classrooms),
         ("labs", lifecycle.labs),
         ("mobile labs", lifecycle.mobile),
     ):
         if rooms:
-            yield f"{title:<12} {len(rooms)}: {shortened(rooms)}"
+            yield f"{title:<12} {len(rooms)}: {abbreviate_room_ids(rooms)}"
     if lifecycle.now is not None:
-        yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now) or '-'}"
+        yield f"now          {len(lifecycle.now)}: {abbreviate_room_ids(lifecycle.now) or '-'}"
     if (schedule := explanation.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, translate):
-            yield f"dates        {printable(phrase)}"
-    elif is_scheduled(schedule.when.hours):
+            yield f"dates        {printable_text(phrase)}"
+    elif has_weeks_per_meeting(schedule.when.hours):
         yield f"dates        {meetings_in_words(schedule.when, translate)}"
     for phrase in placements_in_words(explanation.past, None, translate):
-        yield f"past         {printable(phrase)}"
+        yield f"past         {printable_text(phrase)}"
     for name, text in lifecycle.details.items():
-        yield printable(f"detail       {name}: {text}")
+        yield printable_text(f"detail       {name}: {text}")
     if lifecycle.fit and lifecycle.fit.also:
-        yield f"also         {printable('; '.join(lifecycle.fit.also))}"
+        yield f"also         {printable_text('; '.join(lifecycle.fit.also))}"
     for seq, ts_us, sentence in explanation.steps:
-        yield f"  {time_text(ts_us)}  event {seq}: {printable(sentence)}"
-    yield printable(in_words(explanation.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar))
+        yield f"  {format_timestamp(ts_us)}  event {seq}: {printable_text(sentence)}"
+    yield printable_text(
+        result_reason_in_words(explanation.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar)
+    )
 
 
 def _print_shortfall(explanation: ExplainedRequest) -> None:
-    shortfall, translate = explanation.shortfall, texts_of(LANGUAGE)
+    shortfall, translate = explanation.shortfall, get_translations(LANGUAGE)
     rows = [
         {"room": "" if line else rooms, "seats": "" if line else seats, "when": blocker.when, "taken by": blocker.who}
         for rooms, seats, blockers in explanation.blocked
@@ -299,47 +314,53 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
         echo(f"{translate('request.others')}:")
     for other in explanation.others:
         if other.number in shortfall.competitors:
-            requested_text = rooms_in_words(translate, other.asked_classrooms, other.asked_labs)
-            times_text = f" {when_in_words(other.hours, translate)}" if other.hours else ""
+            requested_text = room_counts_in_words(translate, other.asked_classrooms, other.asked_labs)
+            times_text = f" {hours_as_phrase(other.hours, translate)}" if other.hours else ""
             echo(
-                f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: "
+                f"  {format_timestamp(other.decided.ts_us)}  {printable_text(other.display_label)}: "
                 f"{requested_text}{times_text}, {other.result}"
             )
     if shortfall.remedies:
         echo(f"\n{translate('shortfall.remedies')}:")
     for remedy in shortfall.remedies:
-        echo(f"  {printable(remedy_in_words(remedy, translate))}")
+        echo(f"  {printable_text(remedy_in_words(remedy, translate))}")
 
 
-def _fields(explanation: ExplainedRequest) -> dict[str, Any]:
+def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
     schedule = explanation.schedule
-    sentence = in_words(explanation.reason, LANGUAGE, calendar=schedule.when.calendar)
-    reason = {**_plain_fields(explanation.reason), "in_words": sentence}
-    dates = schedule_in_words(schedule, texts_of(LANGUAGE))
-    extra_fields = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
-    extra_fields |= filled(past=placement_fields(explanation.past, None), details=explanation.lifecycle.details)
-    extra_fields |= filled(people=explanation.people)
-    other_requests = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others]
-    return {**_plain_fields(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
+    sentence = result_reason_in_words(explanation.reason, LANGUAGE, calendar=schedule.when.calendar)
+    reason = {**_record_to_dict(explanation.reason), "in_words": sentence}
+    dates = schedule_in_words(schedule, get_translations(LANGUAGE))
+    extra_fields = non_empty_fields(
+        dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced)
+    )
+    extra_fields |= non_empty_fields(
+        past=placement_fields(explanation.past, None), details=explanation.lifecycle.details
+    )
+    extra_fields |= non_empty_fields(people=explanation.people)
+    other_requests = [
+        {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others
+    ]
+    return {**_record_to_dict(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")
 
 
-def _plain_fields(record: Any) -> dict[str, Any]:
+def _record_to_dict(record: Any) -> dict[str, Any]:
     """Convert a named tuple to a JSON-serializable dict."""
-    return {name: _plain(value) for name, value in record._asdict().items()}
+    return {name: _to_json_value(value) for name, value in record._asdict().items()}
 
 
-def _plain(value: Any) -> Any:
+def _to_json_value(value: Any) -> Any:
     if isinstance(value, Requirements):
         # Later fields appear only if they have a value. `placements` has the dates that `schedule` means.
-        later_fields = {name: field for name, field in value.told().items() if name != "schedule"}
+        later_fields = {name: field for name, field in value.to_message_fields().items() if name != "schedule"}
         original = dict(islice(value._asdict().items(), FLAT_FIELDS))
         return original | {"hours": [], "weeks": []} | later_fields
     if isinstance(value, BlockingRequest):
         times = {"hours": hour_texts(value.hours), "weeks": week_texts(weeks_in(value.hours))}
         return {name: field for name, field in value._asdict().items() if field or name != "term"} | times
     if hasattr(value, "_asdict"):
-        return _plain_fields(value)
-    return [_plain(item) for item in value] if isinstance(value, (list, tuple)) else value
+        return _record_to_dict(value)
+    return [_to_json_value(item) for item in value] if isinstance(value, (list, tuple)) else value

@@ -11,37 +11,41 @@ import click
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.rooms import RoomImport
 from nodes.rooms.catalog_file import configured_catalog
-from ops.rooms.options.import_files import print_remarks, rooms_in
+from ops.rooms.options.import_files import print_diagnostics, read_room_file
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import count
+from ops.terminal.output import format_count
 from projections.rooms.domain.catalog import LAB
 
 
-def first_rooms(file: Path, read_options: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:
+def read_initial_rooms(
+    file: Path, read_options: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool
+) -> RoomImport:
     """Read a room file and print a summary unless `quiet`. Raise CommandExit if the file has errors.
 
     `read_options` holds the values of `room_list_options`.
     """
-    room_import = rooms_in(file, faculties=faculties, **read_options)
+    room_import = read_room_file(file, faculties=faculties, **read_options)
     if not quiet:
         single_rooms = [room for room in room_import.rooms if not room.parts]
         labs = sum(room.kind == LAB for room in single_rooms)
-        buildings = count(len({room.building for room in single_rooms}), "building")
-        kinds = f"{count(len(single_rooms) - labs, 'classroom')} and {count(labs, 'lab')}"
+        buildings = format_count(len({room.building for room in single_rooms}), "building")
+        kinds = f"{format_count(len(single_rooms) - labs, 'classroom')} and {format_count(labs, 'lab')}"
         click.echo(f"{file}: {kinds} in {buildings}")
         if room_import.catalog is None:
-            print_remarks((), room_import.problems)
+            print_diagnostics((), room_import.problems)
         elif room_import.notes:
-            click.echo(f"`aulario room check` shows {count(len(room_import.notes), 'note')} on how the file was read")
+            click.echo(
+                f"`aulario room check` shows {format_count(len(room_import.notes), 'note')} on how the file was read"
+            )
     if room_import.catalog is None:
         raise CommandExit(
-            f"{file}: {count(len(room_import.problems), 'problem')}; the cluster was not started", REFUSED
+            f"{file}: {format_count(len(room_import.problems), 'problem')}; the cluster was not started", REFUSED
         )
     return room_import
 
 
-def refuse_others(config: ClusterConfig, room_import: RoomImport, file: Path, directory: Path) -> None:
+def require_same_rooms(config: ClusterConfig, room_import: RoomImport, file: Path, directory: Path) -> None:
     """Raise CommandExit if the cluster was created with different rooms, which only `aulario term open` can replace."""
     initial_catalog = configured_catalog(config)
     if room_import.catalog is not None and room_import.catalog.catalog_id != initial_catalog.catalog_id:

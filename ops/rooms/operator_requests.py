@@ -11,7 +11,7 @@ import click
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import interrupt_on_signals, only_while_waiting
+from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
 from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
@@ -33,13 +33,13 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.sockets import context
-from ops.cluster.keys import named_principal
+from ops.cluster.keys import parse_principal
 from ops.rooms.services.server_requests import OPERATOR as OPERATOR
-from ops.rooms.services.server_requests import ask_primary, exit_status_of, ignored_day_note
+from ops.rooms.services.server_requests import ask_primary, exit_status_of, ignored_start_date_warning
 from ops.terminal.exit_codes import INTERRUPTED, OK
-from ops.terminal.options import commands_if_not_reached, require_name
-from ops.terminal.output import JSON, count, print_json, printable, receipt_line
-from ops.terminal.streams import telling
+from ops.terminal.options import require_valid_name, unreachable_cluster_advice
+from ops.terminal.output import JSON, format_count, format_receipt, print_json, printable_text
+from ops.terminal.streams import report_outcome_if_stdout_fails
 from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.commands import NOT_FREE, RELEASED
 from projections.rooms.domain.limits import ID_MAX
@@ -49,7 +49,7 @@ FACULTY_ID = click.IntRange(0, ID_MAX)
 as_option = click.option(
     "--as",
     "principal",
-    type=named_principal,
+    type=parse_principal,
     default=str(OPERATOR),
     show_default=True,
     metavar="PRINCIPAL",
@@ -59,7 +59,7 @@ as_option = click.option(
 _Request: TypeAlias = ReleaseRequest | TermRequest
 
 
-def keys_again(principal: Principal) -> str:
+def principal_retry_option(principal: Principal) -> str:
     """Return the `--as` option for a printed retry command, or "" if the sender is the default operator."""
     return "" if principal == OPERATOR else f"--as {principal}"
 
@@ -79,7 +79,7 @@ class ReplyDetails(NamedTuple):
     lines: Sequence[str]
 
 
-def ask(
+def send_and_print_reply(
     config: ClusterConfig,
     request: _Request,
     principal: Principal,
@@ -94,39 +94,41 @@ def ask(
     interrupt_on_signals()
     start_s = time.monotonic()
     try:
-        answer, elapsed_us = _send(config, request, principal)
+        answer, elapsed_us = _send_timed_request(config, request, principal)
         exit_code = _exit_code(answer)
     except KeyboardInterrupt:
         answer = Res(request.transaction_id, UNKNOWN, None, "interrupted while waiting for the servers")
         elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
     elapsed_ms = round(elapsed_us / 1_000, 1)
-    with telling(f"{_outcome(answer)}; it is safe to retry: {options.again}"):
+    with report_outcome_if_stdout_fails(f"{_describe_outcome(answer)}; it is safe to retry: {options.again}"):
         details = ReplyDetails({}, ())
         if exit_code == OK and details_of:
             details = details_of(answer.receipt)
         elif exit_code != OK and explain and isinstance(answer, Res) and options.output != JSON:
             details = ReplyDetails({}, explain(answer))
         if options.output == JSON:
-            print_json({**_fields(request, answer, options.again), **details.fields, "elapsed_ms": elapsed_ms})
+            print_json(
+                {**_reply_json_fields(request, answer, options.again), **details.fields, "elapsed_ms": elapsed_ms}
+            )
         else:
-            echo("\n".join((*_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
-    if warning := ignored_day_note(request, answer):
+            echo("\n".join((*_reply_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
+    if warning := ignored_start_date_warning(request, answer):
         echo(f"warning: {warning}", err=True)
     if isinstance(answer, TermClosedReply) and answer.term == config.current_term:
         effect = "requests that name no term default to it and will now be refused"
-        echo(f"note: {printable(answer.term)} is the current term: {effect}; see aulario term use", err=True)
+        echo(f"note: {printable_text(answer.term)} is the current term: {effect}; see aulario term use", err=True)
     if isinstance(request, OpenRequest) and isinstance(answer, Res) and answer.code == NOT_FREE:
         click.echo('note: if that room was only renamed in the file, add --renamed "OLD=NEW"', err=True)
     raise click.exceptions.Exit(exit_code)
 
 
-def _send(config: ClusterConfig, request: _Request, principal: Principal) -> tuple[RegistrarAnswer, int]:
+def _send_timed_request(config: ClusterConfig, request: _Request, principal: Principal) -> tuple[RegistrarAnswer, int]:
     """Return the servers' reply and the elapsed time in µs."""
-    with only_while_waiting(), context() as sockets:
+    with defer_interrupts(), context() as sockets:
         return ask_primary(config, request, principal, sockets)
 
 
-def check(request: _Request, principal: Principal) -> None:
+def validate_request(request: _Request, principal: Principal) -> None:
     """Raise click.UsageError for a request that every server would reject.
 
     Term names are left to the servers: an old term may have a name that is no longer valid, and must still be closable.
@@ -134,7 +136,7 @@ def check(request: _Request, principal: Principal) -> None:
     if principal.kind not in ROLES.table[REQUESTS]:
         raise click.UsageError(f"--as {principal}: servers accept requests only from operator:NAME and faculty:ID")
     if isinstance(request, ReleaseRequest):
-        require_name("--reason", request.reason)
+        require_valid_name("--reason", request.reason)
     [decoded_message] = wire.decode_requests(payload_of(request)).messages
     if isinstance(decoded_message, DroppedMessage):
         raise click.UsageError("TRANSACTION must be text of 1 to 200 characters")
@@ -150,61 +152,63 @@ def _exit_code(answer: RegistrarAnswer) -> int:
     return exit_status_of(answer)
 
 
-def _outcome(answer: RegistrarAnswer) -> str:
+def _describe_outcome(answer: RegistrarAnswer) -> str:
     if not isinstance(answer, Res):
         return f"the term is {'closed' if isinstance(answer, TermClosedReply) else 'as requested'}"
     return f"the outcome is {answer.code or answer.status}"
 
 
-def _fields(request: _Request, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
+def _reply_json_fields(request: _Request, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
     subject = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
     retry_fields = {"again": retry_command} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
     return {**subject, **fields_of(answer), **retry_fields}
 
 
-def _lines(
+def _reply_lines(
     request: _Request, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float,
     has_details: bool = False,
 ) -> Iterator[str]:  # fmt: skip
     if isinstance(answer, TermClosedReply):
-        confirmed_rooms = f"{count(answer.classrooms, 'classroom')} and {count(answer.labs, 'lab')} that were confirmed"
-        yield f"CLOSED in {elapsed_ms} ms: term {printable(answer.term)}"
-        yield f"ended        {confirmed_rooms}, and {count(answer.holds, 'proposal')} that held rooms"
+        confirmed_rooms = (
+            f"{format_count(answer.classrooms, 'classroom')} and {format_count(answer.labs, 'lab')} that were confirmed"
+        )
+        yield f"CLOSED in {elapsed_ms} ms: term {printable_text(answer.term)}"
+        yield f"ended        {confirmed_rooms}, and {format_count(answer.holds, 'proposal')} that held rooms"
         yield "kept         in the log only: requests can no longer refer to this term or its transactions"
-        yield receipt_line(answer.receipt)
+        yield format_receipt(answer.receipt)
         return
     if isinstance(answer, TermChangeReply):
         outcome = "needed no change" if answer.receipt is None else "was updated"
-        yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {outcome}"
+        yield f"DONE in {elapsed_ms} ms: term {printable_text(answer.term)} {outcome}"
         # The details list the changes by section, with their dates. Only a script needs the transaction ids as well.
-        is_listed = has_details and (terminal_width() is not None or _is_limited(request))
+        is_listed = has_details and (terminal_width() is not None or _is_more_than_plain_move(request))
         for _, transaction_id, room, destination in (
             () if is_listed else dict.fromkeys(change[:4] for change in answer.changes)
         ):
             effect = f"has {destination} instead of {room}" if destination else f"no longer has {room}"
-            yield printable(f"transaction  {transaction_id} {effect}")
+            yield printable_text(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:
-            yield receipt_line(answer.receipt)
+            yield format_receipt(answer.receipt)
         return
     code = f" ({answer.code})" if answer.code else ""
     reason = f": {answer.reason}" if answer.reason else ""
-    yield f"{answer.status}{code} in {elapsed_ms} ms{printable(reason)}"
+    yield f"{answer.status}{code} in {elapsed_ms} ms{printable_text(reason)}"
     if isinstance(request, ReleaseRequest):
-        yield f"transaction  {printable(request.transaction_id)} of faculty {request.faculty_id}"
+        yield f"transaction  {printable_text(request.transaction_id)} of faculty {request.faculty_id}"
     else:
-        yield f"term         {printable(request.term)}"
+        yield f"term         {printable_text(request.term)}"
     if answer.receipt is not None:
-        yield receipt_line(answer.receipt)
+        yield format_receipt(answer.receipt)
     if answer.status == UNKNOWN:
         yield f"The command may have succeeded. It is safe to retry:\n  {options.again}"
     if answer.code == NOT_REACHED:
-        yield from commands_if_not_reached(options.where)
+        yield from unreachable_cluster_advice(options.where)
     if answer.code == NOT_LET_IN:
         yield "Allow this public key on the servers' machines (aulario keys allow). To find the key file, run:"
         yield f"  aulario keys list {options.where}"
 
 
-def _is_limited(request: _Request) -> bool:
+def _is_more_than_plain_move(request: _Request) -> bool:
     """Return whether a correction does more than move sections for the rest of the term."""
     if not isinstance(request, PlacementsRequest):
         return False

@@ -9,13 +9,13 @@ from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.sockets import Context
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.request_prompts import is_yes
-from ops.rooms.services.server_requests import ask_primary, hold_request, known_program_id
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.request_prompts import ask_yes_no
+from ops.rooms.services.server_requests import ask_primary, build_hold_request, known_program_id
 from ops.rooms.services.submit import FOR_WHOLE_WEEK, lacks_hours
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import printable
+from ops.terminal.output import printable_text
 from ops.text.room_ranges import room_list
 from projections.rooms.commands import Answer, Proposal
 from projections.rooms.domain.attribution import Attribution
@@ -25,16 +25,16 @@ from projections.rooms.history.store import RequestHistory
 OPERATOR = principals.principal("operator:local")
 
 
-def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
+def look_up_program_id(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
     """Look up a program's id in the newest log on this machine.
 
     Raise CommandExit if the program is unknown, because only its faculty can assign an id.
     """
-    program_id = from_longest_log(
+    program_id = query_longest_log(
         cluster, RequestHistory(), lambda history: known_program_id(history, faculty_id, program)
     )
     if program_id is None:
-        problem = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
+        problem = f"{printable_text(program)} of faculty {faculty_id} has never asked for rooms"
         raise CommandExit(f"{problem}: send its first request without --review", REFUSED)
     return program_id
 
@@ -47,7 +47,7 @@ def review_proposal(
     Use the faculty's key or, if that is on another machine, the operator's.
     Return the result and the time spent waiting for the servers, in µs.
     """
-    reserve, principal = hold_request(config, faculty_id, program_id, request), principals.faculty(faculty_id)
+    reserve, principal = build_hold_request(config, faculty_id, program_id, request), principals.faculty(faculty_id)
     attribution = None
     if not has_secret(config.keys, principal) and has_secret(config.keys, OPERATOR):
         # The servers accept an operator's request only by the program's name, and its answer only with an attribution.
@@ -60,7 +60,7 @@ def review_proposal(
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
     if lacks_hours(request.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
-    accept = is_yes(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
+    accept = ask_yes_no(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
     answer = Answer(reserve.transaction_id, faculty_id, accept, attribution)
     result, answer_us = ask_primary(config, answer, principal, sockets)
     assert not isinstance(result, Proposal), "an answer ends a proposal"

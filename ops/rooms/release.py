@@ -10,14 +10,20 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.correction_submission import ENGLISH, CorrectionDraft, SubmissionOptions, dry_run_option, submit
-from ops.rooms.operator_requests import FACULTY_ID, as_option, keys_again
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.correction_submission import (
+    ENGLISH,
+    CorrectionDraft,
+    SubmissionOptions,
+    dry_run_option,
+    submit_correction,
+)
+from ops.rooms.operator_requests import FACULTY_ID, as_option, principal_retry_option
 from ops.rooms.options.correction_scope import ScopeOptions, scope_options
-from ops.rooms.services.booking_editor import needs_calendar, release_command
+from ops.rooms.services.booking_editor import build_release_command, release_needs_calendar
 from ops.rooms.services.correction_scope import InvalidCorrection
 from ops.rooms.services.logged_settings import current_configuration
-from ops.terminal.abbreviations import full_id, may_be_abbreviated
+from ops.terminal.abbreviations import expand_abbreviated_id, may_be_abbreviated
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import (
     NAME,
@@ -25,9 +31,9 @@ from ops.terminal.options import (
     cluster_options,
     pasteable_command,
     pasteable_option,
-    require_name,
+    require_valid_name,
 )
-from ops.terminal.output import JSON, TABLE, output_option, printable
+from ops.terminal.output import JSON, TABLE, output_option, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.effects import Booking
@@ -90,57 +96,63 @@ def release(
       aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
       aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
     """
-    config, scope = current_configuration(cluster), limits.scope()
-    require_name("--reason", reason)
-    known = _look_up(transaction, faculty_id, cluster)
-    if known.booking is None and needs_calendar(scope):
-        problem = f"no log on this machine has a confirmed allocation {printable(known.id)} of faculty {faculty_id}"
+    config, scope = current_configuration(cluster), limits.to_scope()
+    require_valid_name("--reason", reason)
+    known = _look_up_transaction(transaction, faculty_id, cluster)
+    if known.booking is None and release_needs_calendar(scope):
+        problem = (
+            f"no log on this machine has a confirmed allocation {printable_text(known.id)} of faculty {faculty_id}"
+        )
         raise CommandExit(f"{problem}; cancelling meetings needs one", REFUSED)
     base = CorrectPlacements(
         change_id or str(uuid.uuid4()), term or known.term or config.current_term, str(principal), reason
     )
     try:
-        command = release_command(base, (faculty_id, known.id), known.booking, scope, (room,) if room else ())
+        command = build_release_command(base, (faculty_id, known.id), known.booking, scope, (room,) if room else ())
         problem = ""
     except InvalidCorrection as error:
         command, problem = base, error.text(ENGLISH)
         if change_id is None or is_dry_run:
-            raise CommandExit(printable(problem), REFUSED) from None
-    if isinstance(command, Release) and needs_calendar(scope):
+            raise CommandExit(printable_text(problem), REFUSED) from None
+    if isinstance(command, Release) and release_needs_calendar(scope):
         limits = ScopeOptions(is_whole_term=True)  # no meeting remains, so a retry will find no booking to look up
     options = list(limits.retry_options())
     if room is not None:
         options += pasteable_option("--room", room), pasteable_option("--term", base.term)
     if not isinstance(command, Release):
         options.append(pasteable_option("--transaction-id", base.transaction_id))
-    retry_command = _retry_command(ReleaseRequest(known.id, faculty_id, reason), cluster.where, principal, *options)
+    retry_command = _retry_command(
+        ReleaseRequest(known.id, faculty_id, reason), cluster.cluster_flag, principal, *options
+    )
     draft = CorrectionDraft(command, retry_command, known.booking and known.booking.calendar, known.seq, problem)
-    submit(draft, SubmissionOptions(principal, cluster, output, is_dry_run))
+    submit_correction(draft, SubmissionOptions(principal, cluster, output, is_dry_run))
 
 
 def _retry_command(request: ReleaseRequest, cluster_flags: str, principal: Principal, *options: str) -> str:
     """Return the command line that retries a release as the same principal."""
     faculty, reason = f"--faculty {request.faculty_id}", pasteable_option("--reason", request.reason)
     return pasteable_command(
-        "release", [request.transaction_id], faculty, reason, cluster_flags, keys_again(principal), *options
+        "release", [request.transaction_id], faculty, reason, cluster_flags, principal_retry_option(principal), *options
     )
 
 
-def _look_up(transaction: str, faculty_id: int, cluster: ClusterOptions) -> _Transaction:
+def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOptions) -> _Transaction:
     """Find a transaction by its complete or abbreviated id. Raise CommandExit if the id is ambiguous."""
 
-    def read(history: RequestHistory) -> _Transaction | CommandExit:
+    def find_in_history(history: RequestHistory) -> _Transaction | CommandExit:
         try:
-            transaction_id = full_id(transaction, history.transaction_ids(faculty_id))
+            transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
         except CommandExit as error:
             return error  # raising it would look like a missing log
-        rows = (row for row in history.rows_with(transaction_id) if history.asker_of(row).faculty_id == faculty_id)
+        rows = (
+            row for row in history.rows_with_id(transaction_id) if history.requester_of(row).faculty_id == faculty_id
+        )
         term = next((history.term_of(row) for row in rows), None)
         term, booking = current_booking(history, faculty_id, transaction_id) or (term, None)
         return _Transaction(transaction_id, term, booking, history.seq)
 
     try:
-        result = from_longest_log(cluster, RequestHistory(), read, quiet=True)
+        result = query_longest_log(cluster, RequestHistory(), find_in_history, quiet=True)
     except (CommandExit, LogError, PermissionError):
         # Releasing by a complete id needs no log, and a client may have chosen a short one.
         if may_be_abbreviated(transaction):

@@ -18,18 +18,18 @@ from es.errors import LogDamaged
 from es.log.snapshot import state_digest
 from es.replication.events import APPLICATION as KERNEL
 from es.replication.log_invariants import BrokenRule
-from ops.log.backup_directory import check_marker
+from ops.log.backup_directory import check_backup_is_complete
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
-from ops.log.most_recent_log import LogSource, log_options, longest_log, position_text
-from ops.log.reader import batches_until, end_of_reading, opened
-from ops.log.subprocess_reader import SubprocessIterator, all_from_child
+from ops.log.most_recent_log import LogSource, format_log_position, log_options, select_log_source
+from ops.log.reader import batches_until, last_seq_to_read, open_log_readonly
+from ops.log.subprocess_reader import SubprocessIterator, iterate_in_child_process
 from ops.rooms.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
-from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
+from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_options
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, printable
-from ops.terminal.progress import progress
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, format_count, output_option, printable_text
+from ops.terminal.progress import progress_reporter
 from ops.terminal.wrapping import echo
 from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.events import NAME as ROOMS
@@ -58,7 +58,7 @@ class RebuiltState(NamedTuple):
 @click.option("--since", type=LOG_POINT,
               help="Show what changed after this event, or from the start of this day, minute or second.")  # fmt: skip
 @click.option("--quick", is_flag=True, help="Check the rules only in the terms shown and those that overlap them.")
-@filter_options
+@add_filter_options
 @output_option(TABLE, JSON, CSV, XLSX)
 def replay(
     cluster: ClusterOptions,
@@ -91,10 +91,12 @@ def replay(
       aulario replay cluster/server-b --since 120 --at 180 -o json
     """
 
-    def run() -> Iterator[int]:
+    def replay_and_print() -> Iterator[int]:
         """Replay and print in the child process, which saves sending the whole history to its parent."""
         started_s = time.monotonic()
-        history, verified, since_seq, uncommitted = yield from _replay(source, at, since, selected if quick else None)
+        history, verified, since_seq, uncommitted = yield from _replay_and_verify(
+            source, at, since, selected if quick else None
+        )
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
         echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
         if at is not None:
@@ -102,28 +104,32 @@ def replay(
         else:
             source.warn_if_beyond_end(since, start=True)
         if uncommitted:
-            click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
+            click.echo(
+                f"{format_count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True
+            )
         click.echo(verified, err=True)
         has_closed_terms = any(term.closed_seq is not None for term in history.terms.values())
         if not quick and has_closed_terms and time.monotonic() - started_s > SLOW_S:
             echo("note: --quick is faster, because it checks only the terms that it shows", err=True)
-        first_day = selected.first_day(history, at)
+        first_day = selected.first_day_to_show(history, at)
         if since_seq is None:
             print_allocations(history, selected, output, first_day)
         else:
-            start = f"after {position_text(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
+            start = (
+                f"after {format_log_position(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
+            )
             click.echo(f"changes {start}", err=True)
-            changes = list(selected.changes(history, since_seq, first_day))
+            changes = list(selected.select_changes(history, since_seq, first_day))
             print_changes(history, changes, output)
             if not changes:  # an allocation that began and was closed in the period is no net change
-                steps = selected._replace(include_ended=True).changes(history, since_seq, first_day)
+                steps = selected._replace(include_ended=True).select_changes(history, since_seq, first_day)
                 print_notes_on_closed_terms(history, (step.allocation for step in steps))
         sys.stdout.flush()
 
-    with longest_log(cluster) as source:
+    with select_log_source(cluster) as source:
         verified_seq = 0
         try:
-            for seq in all_from_child(source.data_dir, run):
+            for seq in iterate_in_child_process(source.data_dir, replay_and_print):
                 verified_seq = seq
         except LogDamaged as error:
             if not verified_seq:
@@ -131,7 +137,7 @@ def replay(
             raise LogDamaged(f"{error}; events up to seq {verified_seq} are intact (--at {verified_seq})") from None
 
 
-def _replay(
+def _replay_and_verify(
     source: LogSource, log_point: LogPoint | None, since_point: LogPoint | None, quick_filter: AllocationFilter | None
 ) -> Generator[int, None, RebuiltState]:
     """Replay and verify the log, regularly yielding the sequence number of the last verified event.
@@ -140,10 +146,10 @@ def _replay(
     reports how far the log is intact.
     """
     gc.disable()  # the state only grows, so collections would rescan it for nothing
-    with opened(source.data_dir) as log:
-        check_marker(source.data_dir, log)
-        commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, log_point)
-        since_seq = None if since_point is None else since_point.resolve(log, commit_seq, start=True)
+    with open_log_readonly(source.data_dir) as log:
+        check_backup_is_complete(source.data_dir, log)
+        commit_seq, end_seq = last_seq_to_read(log, source.held), last_seq_to_read(log, source.held, log_point)
+        since_seq = None if since_point is None else since_point.resolve_seq(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
@@ -157,7 +163,7 @@ def _replay(
 def _replay_all_terms(source: LogSource, end_seq: int) -> Generator[int, None, tuple[RequestHistory, str]]:
     """Apply each chunk of the log once a child process, which runs ahead, has verified it."""
     # An open LMDB environment must not cross a fork. Committed events never change, so both processes read the same.
-    with closing(SubprocessIterator(source.data_dir, partial(_verify, source.data_dir, end_seq))) as verdicts:
+    with closing(SubprocessIterator(source.data_dir, partial(_verify_chunks, source.data_dir, end_seq))) as verdicts:
         replayed = VerifiedReplay()
         yield from _apply_chunks(
             source, end_seq, replayed.history, lambda batches: replayed.apply_verified(batches, next(verdicts))
@@ -170,7 +176,7 @@ def _replay_shown_terms(
     source: LogSource, end_seq: int, since_seq: int | None, selected: AllocationFilter
 ) -> Generator[int, None, tuple[RequestHistory, str]]:
     """Find the terms concerned, and replay the log without the requests of the others."""
-    with opened(source.data_dir) as log:
+    with open_log_readonly(source.data_dir) as log:
         terms = outline_terms(log.find_batches(TERM_EVENT_PREFIX, end_seq), end_seq)
     if selected.term is not None:
         shown = [term for term in terms if term.name == selected.term]
@@ -183,8 +189,8 @@ def _replay_shown_terms(
     checked = [term for term in terms if term in shown or any(map(term.overlaps, shown))]
     replayed = PartialReplay({term.number for term in terms if term not in checked})
     yield from _apply_chunks(source, end_seq, replayed.history, replayed.apply)
-    names = ", ".join(printable(term.name) for term in checked) or "none"
-    scope = f"{len(checked)} of {count(len(terms), 'term')} ({names})"
+    names = ", ".join(printable_text(term.name) for term in checked) or "none"
+    scope = f"{len(checked)} of {format_count(len(terms), 'term')} ({names})"
     return replayed.history, f"hash chain verified; rules verified in {scope}; no state digest"
 
 
@@ -192,8 +198,8 @@ def _apply_chunks(
     source: LogSource, end_seq: int, history: RequestHistory, apply: Callable[[Sequence[Batch]], BrokenRule | None]
 ) -> Iterator[int]:
     """Pass the log to `apply`, which updates `history`, and yield the last event of each chunk."""
-    with opened(source.data_dir) as log, progress("replaying events") as report:
-        for batches in _in_chunks(batches_until(log, 1, end_seq)):
+    with open_log_readonly(source.data_dir) as log, progress_reporter("replaying events") as report:
+        for batches in _group_into_chunks(batches_until(log, 1, end_seq)):
             if not history.terms:
                 _refuse_other_application(source, batches)
             if violation := apply(batches):
@@ -203,18 +209,18 @@ def _apply_chunks(
             yield history.seq
 
 
-def _verify(data_dir: Path, end_seq: int) -> Iterator[Verdict]:
+def _verify_chunks(data_dir: Path, end_seq: int) -> Iterator[Verdict]:
     """Yield the verdict on each chunk of the log, up to the first violation."""
     verifier = BatchVerifier()
-    with opened(data_dir) as log:
-        for batches in _in_chunks(batches_until(log, 1, end_seq)):
+    with open_log_readonly(data_dir) as log:
+        for batches in _group_into_chunks(batches_until(log, 1, end_seq)):
             verdict = verifier.verify(batches)
             yield verdict
             if verdict.violation is not None:
                 return
 
 
-def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
+def _group_into_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
     """Group batches into chunks of about CHUNK_EVENTS events. The batches before any damage are still yielded."""
     chunk: list[Batch] = []
     try:

@@ -16,52 +16,57 @@ import click
 from es.replication.fold import Fold
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from nodes.rooms.wire.messages import Receipt
-from ops.log.committed_history import read_after
-from ops.log.most_recent_log import from_longest_log
+from ops.log.committed_history import read_once_committed
+from ops.log.most_recent_log import query_longest_log
 from ops.rooms.import_output import (
     LANGUAGE,
     ProgressLine,
-    print_combined,
-    print_difference,
+    print_combined_sections,
+    print_import_suggestions,
     print_json_results,
+    print_list_changes,
     print_mismatches,
     print_moves,
     print_notes,
-    print_offers,
     print_plan,
     print_results,
 )
 from ops.rooms.operator_requests import OPERATOR
-from ops.rooms.options.import_files import print_columns, print_remarks, read_list
+from ops.rooms.options.import_files import print_column_mapping, print_diagnostics, read_import_file
 from ops.rooms.options.request_options import FileOptions
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.rooms.services.bulk_submit import (
     BulkSubmission,
     ImportTarget,
-    rooms_now,
+    current_rooms,
 )
-from ops.rooms.services.import_limits import exceeded_limit
-from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unclear_names
+from ops.rooms.services.import_limits import find_exceeded_limit
+from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unreadable_row_sections
 from ops.rooms.services.import_results import PENDING, ImportReport, RowKind, RowResult
 from ops.rooms.services.import_sending import overlaps_other_import, send_import
 from ops.rooms.services.logged_settings import current_configuration, ignored_term_warning
-from ops.rooms.services.new_requests import booked_times, default_start
-from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
-from ops.rooms.services.sender import command_sender
+from ops.rooms.services.new_requests import booked_times, default_start_date
+from ops.rooms.services.preview_mismatches import MismatchCause, find_mismatch_cause
+from ops.rooms.services.sender import open_command_sender
 from ops.rooms.services.submit import FOR_WHOLE_WEEK
-from ops.rooms.services.term_for_import import corrected_since, import_history, stored_receipts, term_details
-from ops.terminal.confirmation import confirmed
+from ops.rooms.services.term_for_import import (
+    read_import_history,
+    sections_corrected_since_preview,
+    stored_receipts,
+    term_details,
+)
+from ops.terminal.confirmation import ask_confirmation
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions, pasteable_command
-from ops.terminal.output import JSON, count, print_table, printable
+from ops.terminal.output import JSON, format_count, print_table, printable_text
 from ops.terminal.wrapping import echo
 from ops.text.import_plans import section_name, unrelated_list_warning
-from ops.text.room_ranges import room_list, shortened
-from ops.text.translations import texts_of
-from projections.rooms.domain.meeting_times import hours_in_short, week_texts, weeks_in
+from ops.text.room_ranges import abbreviate_room_ids, room_list
+from ops.text.translations import get_translations
+from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -80,10 +85,10 @@ _SAME_FOR_ALL: Final = ("classrooms", "labs", "current")
 
 _LISTED_DATES_MAX: Final = 3
 
-_SAY: Final = texts_of(LANGUAGE)
+_SAY: Final = get_translations(LANGUAGE)
 
 
-def request_all(
+def import_request_file(
     file: Path, cluster: ClusterOptions, term: str | None, faculty_id: int | None, options: FileOptions, output: str
 ) -> None:
     """Preview the result of each row, ask for confirmation and submit all requests.
@@ -94,19 +99,21 @@ def request_all(
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config, assume_yes = current_configuration(cluster), options.yes
-    if term is None and (warning := ignored_term_warning(config, cluster.where)):
+    if term is None and (warning := ignored_term_warning(config, cluster.cluster_flag)):
         echo(warning, err=True)
-    target = ImportTarget(config, cluster, term, default_start(whole_term=options.whole_term))
+    target = ImportTarget(config, cluster, term, default_start_date(whole_term=options.whole_term))
     new_faculties = FacultiesToAdd(
         cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
     )
-    details, history = _from_history(target)
+    details, history = _read_term_and_import_history(target)
     parsed_file = _read_request_file(file, target.term, faculty_id, details, options, new_faculties)
     target = target._replace(config=new_faculties.config)
-    terminal = _Terminal(parsed_file, target, ListContext(history, unclear_names(parsed_file)), yes=assume_yes)
+    terminal = _Terminal(
+        parsed_file, target, ListContext(history, unreadable_row_sections(parsed_file)), yes=assume_yes
+    )
     is_previewable = parsed_file.requests and not parsed_file.problems
     preview = terminal.preview(_import_options(options, target)) if is_previewable else None
-    mismatch = "" if preview is None else printable(unrelated_list_warning(preview, target.term, _SAY))
+    mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, target.term, _SAY))
     if mismatch:
         echo(f"warning: {mismatch}", err=True)
     if output != JSON:
@@ -115,18 +122,20 @@ def request_all(
         _print_changes_to_stderr(parsed_file, preview)
     new_faculties.print_offer()
     _require_sendable(file, parsed_file, preview)
-    if preview is None or preview.pending or preview.withdrawn:
+    if preview is None or preview.rows_to_send or preview.withdrawn_bookings:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
-        confirmed(f"{new_faculties.question} {_describe_pending(parsed_file, preview, target.term)}?", assume_yes)
+        ask_confirmation(
+            f"{new_faculties.confirmation_prefix} {_describe_pending(parsed_file, preview, target.term)}?", assume_yes
+        )
         if preview is not None and not assume_yes:
-            _require_current(preview, target)
-        new_faculties.add()
-    with command_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
+            _require_current_preview(preview, target)
+        new_faculties.add_accepted()
+    with open_command_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
         terminal.target = target._replace(sender=sender)
         exit_code = _send_all(terminal, preview, output)
     if parsed_file.left_out:
-        rows = count(len(parsed_file.left_out), "row")
+        rows = format_count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
 
@@ -144,9 +153,9 @@ def _read_request_file(
         apart=options.apart, first_day=options.first and options.first.date(), details=details,
         duration=options.duration,
     )  # fmt: skip
-    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not options.yes)
+    parsed_file = read_import_file(file, partial(new_faculties.read, read), ask=not options.yes)
     if options.cross_listed:
-        parsed_file = parsed_file.with_combined(parsed_file.combinable)
+        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
     if options.keep_rooms:
         parsed_file = parsed_file.with_named_rooms()
     return parsed_file
@@ -155,16 +164,16 @@ def _read_request_file(
 def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
     """Print the preview's changes to existing bookings, leaving stdout to the JSON results."""
     with redirect_stdout(sys.stderr):
-        if preview.changed or preview.missing or any(row.conflict for row in preview.rows):
-            print_difference(ImportReport(parsed_file, preview, _SAY), preview)
+        if preview.changed_rows or preview.missing or any(row.conflict for row in preview.rows):
+            print_list_changes(ImportReport(parsed_file, preview, _SAY), preview)
         print_moves(preview)
 
 
 def _describe_pending(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
     """Describe what would be sent, for the confirmation prompt."""
-    requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
-    consequences = _consequences(preview) if parsed_file.has_hours else ""
-    return f"{requests} for term {printable(term)}{consequences}"
+    requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
+    consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
+    return f"{requests} for term {printable_text(term)}{consequences}"
 
 
 def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
@@ -177,39 +186,39 @@ def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions
 def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
     """Raise CommandExit if the file has problems or no requests, or would exceed a limit."""
     if parsed_file.problems:
-        raise CommandExit(f"{file}: {count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
+        raise CommandExit(f"{file}: {format_count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
     if not parsed_file.requests:
         raise CommandExit(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
-    if (limit := exceeded_limit(parsed_file.requests, None if preview is None else preview.rows)) is not None:
+    if (limit := find_exceeded_limit(parsed_file.requests, None if preview is None else preview.rows)) is not None:
         raise CommandExit(f"{file}: {limit}; nothing was sent", REFUSED)
 
 
-def _require_current(preview: ListPreview, target: ImportTarget) -> None:
+def _require_current_preview(preview: ListPreview, target: ImportTarget) -> None:
     """Raise CommandExit if the import would overwrite a correction that was made while it awaited confirmation."""
-    if not (preview.changed or preview.withdrawn):
+    if not (preview.changed_rows or preview.withdrawn_bookings):
         return
-    if names := from_longest_log(
-        target.cluster, RequestHistory(), partial(corrected_since, preview=preview), quiet=True
+    if names := query_longest_log(
+        target.cluster, RequestHistory(), partial(sections_corrected_since_preview, preview=preview), quiet=True
     ):
-        message = f"{printable(names[0])} was changed after the preview; nothing was sent. Run the command again"
+        message = f"{printable_text(names[0])} was changed after the preview; nothing was sent. Run the command again"
         raise CommandExit(message, REFUSED)
 
 
-def _from_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory]:
-    def read(history: RequestHistory | None) -> tuple[TermDetails, ImportHistory]:
-        return term_details(history, target.config, target.term), import_history(history, target.term)
+def _read_term_and_import_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory]:
+    def read_from_history(history: RequestHistory | None) -> tuple[TermDetails, ImportHistory]:
+        return term_details(history, target.config, target.term), read_import_history(history, target.term)
 
     try:
-        return from_longest_log(target.cluster, RequestHistory(), read, quiet=True)
+        return query_longest_log(target.cluster, RequestHistory(), read_from_history, quiet=True)
     except CommandExit:  # no log on this machine, which the dry run reports
-        return read(None)
+        return read_from_history(None)
 
 
 class _Terminal:
     """The terminal's part of sending an import (`ImportFrontEnd`)."""
 
     def __init__(self, parsed_file: RequestImport, target: ImportTarget, context: ListContext, *, yes: bool) -> None:
-        self.parsed_file, self.target, self._context, self.yes = parsed_file, target, context, yes
+        self.parsed_file, self.target, self._list_context, self.yes = parsed_file, target, context, yes
         self.line = ProgressLine()
         self.mismatch_count = 0
 
@@ -217,18 +226,20 @@ class _Terminal:
         """Plan and dry-run the requests against the newest local log. Return None if this machine has no log."""
         target, line = self.target, ProgressLine()
 
-        def show(phase: Phase, assigned_count: int) -> None:
+        def show_progress(phase: Phase, assigned_count: int) -> None:
             line.show(_SAY(f"plan.phases.{phase}", count=assigned_count))
 
-        def preview(state: Fold) -> ListPreview:
-            with line.erased_afterwards():
+        def preview_on_state(state: Fold) -> ListPreview:
+            with line.erase_on_exit():
                 requests = self.parsed_file.requests
                 return preview_import(
-                    state, requests, target.config, target.term, options, show, earlier, self._context
+                    state, requests, target.config, target.term, options, show_progress, earlier, self._list_context
                 )
 
         try:
-            return from_longest_log(target.cluster, Fold([rooms_of(target.config)]), preview, quiet=True)
+            return query_longest_log(
+                target.cluster, Fold([configured_machine(target.config)]), preview_on_state, quiet=True
+            )
         except CommandExit as error:
             if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
                 raise
@@ -237,50 +248,50 @@ class _Terminal:
 
     def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
         check = partial(overlaps_other_import, submission=submission, start_seq=start_seq)
-        return read_after(self.target.cluster, start_seq, check) is not False
+        return read_once_committed(self.target.cluster, start_seq, check) is not False
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
-        with self.line.erased_afterwards():
+        with self.line.erase_on_exit():
             submission.send()
         mismatches, causes = submission.mismatches, []
         if mismatches:
-            causes = from_longest_log(
+            causes = query_longest_log(
                 self.target.cluster, RequestHistory(),
-                lambda history: [cause_of(history, mismatch) for mismatch in mismatches], quiet=True,
+                lambda history: [find_mismatch_cause(history, mismatch) for mismatch in mismatches], quiet=True,
             )  # fmt: skip
         print_mismatches(mismatches, causes)
         self.mismatch_count += len(mismatches)
         if submission.moves_refused is not None:
-            echo(f"could not change existing allocations: {printable(submission.moves_refused)}", err=True)
+            echo(f"could not change existing allocations: {printable_text(submission.moves_refused)}", err=True)
         return causes
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
-        self._context = self._context._replace(history=_from_history(self.target)[1])
+        self._list_context = self._list_context._replace(history=_read_term_and_import_history(self.target)[1])
         preview = self.preview(options, earlier)
         if preview is None:
             return None
         for row, earlier_row in zip(preview.rows, earlier.rows, strict=True):
-            if not row.seq and rooms_now(row.result) != rooms_now(earlier_row.result):
-                new, old = (room_list(rooms_now(one.result), err=True) or "nothing" for one in (row, earlier_row))
+            if not row.seq and current_rooms(row.result) != current_rooms(earlier_row.result):
+                new, old = (room_list(current_rooms(one.result), err=True) or "nothing" for one in (row, earlier_row))
                 name = section_name(row.wish.program, row.wish.fit)
-                echo(printable(f"line {row.wish.line}: {name} now gets {new} instead of {old}"), err=True)
+                echo(printable_text(f"line {row.wish.line}: {name} now gets {new} instead of {old}"), err=True)
         with redirect_stdout(sys.stderr):
             print_moves(preview)
-        requests = count(len(preview.pending), "request")
+        requests = format_count(len(preview.rows_to_send), "request")
         question = f"Rooms have changed since the list was shown. Send the other {requests}, too?"
         return preview if self.yes or click.confirm(question, err=True) else None
 
 
-def _consequences(preview: ListPreview | None) -> str:
+def _summarize_preview(preview: ListPreview | None) -> str:
     """Repeat the outcome for the confirmation prompt, since a long preview scrolls its first lines away."""
     if preview is None:
         return ""
-    with_room = sum(row.has_room for row in preview.pending)
-    effects = [f"{with_room} with a room", f"{len(preview.pending) - with_room} without"]
-    changed_count = sum(not row.is_refused for row in preview.changed)
-    numbers = (len(preview.moves), "move"), (changed_count, "change"), (len(preview.withdrawn), "release")
-    effects += [count(number, noun) for number, noun in numbers if number]
+    with_room = sum(row.has_room for row in preview.rows_to_send)
+    effects = [f"{with_room} with a room", f"{len(preview.rows_to_send) - with_room} without"]
+    changed_count = sum(not row.is_refused for row in preview.changed_rows)
+    numbers = (len(preview.moves), "move"), (changed_count, "change"), (len(preview.withdrawn_bookings), "release")
+    effects += [format_count(number, noun) for number, noun in numbers if number]
     return f" ({', '.join(effects)})"
 
 
@@ -295,21 +306,21 @@ def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> 
     send_import(submission, terminal, is_unattended=terminal.yes)
     report = ImportReport(parsed_file, preview, _SAY, submission)
     if output == JSON:
-        print_json_results(report, _receipts(submission.preview, terminal.target))
+        print_json_results(report, _read_stored_receipts(submission.preview, terminal.target))
     else:
         print_results(report, submission, time.monotonic() - start_s)
     if terminal.mismatch_count:
-        echo(f"{count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
+        echo(f"{format_count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
     if submission.import_id:
-        undo_command = pasteable_command("undo-import", [submission.import_id], terminal.target.cluster.where)
+        undo_command = pasteable_command("undo-import", [submission.import_id], terminal.target.cluster.cluster_flag)
         echo(f"to undo this import: {undo_command}", err=True)
     return _exit_status(submission, report)
 
 
-def _receipts(preview: ListPreview, target: ImportTarget) -> Mapping[str, Receipt]:
+def _read_stored_receipts(preview: ListPreview, target: ImportTarget) -> Mapping[str, Receipt]:
     if not any(row.seq for row in preview.rows):
         return {}
-    return from_longest_log(target.cluster, RequestHistory(), partial(stored_receipts, preview=preview), quiet=True)
+    return query_longest_log(target.cluster, RequestHistory(), partial(stored_receipts, preview=preview), quiet=True)
 
 
 def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
@@ -319,9 +330,9 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
     else:
         for note in dict.fromkeys(submission.ignored_notes.values()):
             echo(note, err=True)
-    if unanswered_count := len(submission.unresolved):
+    if unanswered_count := len(submission.unresolved_requests):
         click.echo(
-            f"{count(unanswered_count, 'request')} without an answer: run the same command again; no row is booked "
+            f"{format_count(unanswered_count, 'request')} without an answer: run the same command again; no row is booked "
             "twice",
             err=True,
         )
@@ -329,7 +340,9 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
             is_refused = submission.takes_whole_week or submission.mismatches or submission.moves_refused is not None
             return REFUSED if is_refused else UNREACHABLE
         return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
-    has_problems = report.by_kind[RowKind.UNPLACED] or report.by_kind[RowKind.CONFLICTING] or submission.is_halted
+    has_problems = (
+        report.results_by_kind[RowKind.UNPLACED] or report.results_by_kind[RowKind.CONFLICTING] or submission.is_halted
+    )
     return REFUSED if has_problems else OK
 
 
@@ -338,21 +351,21 @@ def _print_preview(
     keeps_rooms: bool,
 ) -> None:  # fmt: skip
     report = ImportReport(parsed_file, preview, _SAY)
-    echo(f"{file}: {count(len(parsed_file.requests), 'request')}")
+    echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
     if preview is not None:
-        print_difference(report, preview)
+        print_list_changes(report, preview)
         if parsed_file.has_hours:
             print_plan(report, preview)
-    print_combined(report.newly_combined)
-    print_offers(parsed_file, offers_rooms=not keeps_rooms and report.offers_rooms)
-    print_columns(parsed_file.columns)
+    print_combined_sections(report.newly_combined_classes)
+    print_import_suggestions(parsed_file, offers_rooms=not keeps_rooms and report.would_keeping_rooms_matter)
+    print_column_mapping(parsed_file.columns)
     if parsed_file.left_out:
-        echo(f"{count(len(parsed_file.left_out), 'row')} left out:")
+        echo(f"{format_count(len(parsed_file.left_out), 'row')} left out:")
         rows = list(map(_skipped_row, parsed_file.left_out, report.unclear))
         kept = ["keeps"] if any(row.rooms for row in report.unclear) else []
         print_table(rows, ("line", "program", "group", "hours", *kept, "why"))
     _print_requests(parsed_file, report, preview, faculties)
-    print_remarks(parsed_file.notes, parsed_file.problems)
+    print_diagnostics(parsed_file.notes, parsed_file.problems)
     print_notes(report)
 
 
@@ -364,9 +377,13 @@ def _print_requests(
     rows = []
     for index, (request, result) in enumerate(zip(parsed_file.requests, report.rows, strict=True)):
         if result.kind in kinds:
-            rows.append(_row(request, faculties, _dates((result.request or request).fit, report.calendar)))
+            rows.append(
+                _request_row(
+                    request, faculties, _format_request_dates((result.request or request).fit, report.calendar)
+                )
+            )
             if preview is not None:
-                room = shortened(result.rooms) or f"{result.status}: {result.reason}"
+                room = abbreviate_room_ids(result.rooms) or f"{result.status}: {result.reason}"
                 rows[-1] |= {"current": preview.rows[index].had, "room": room}
     columns = [column for column in COLUMNS if any(row.get(column) is not None for row in rows)]
     if parsed_file.has_hours and all((request.classrooms, request.labs) == (1, 0) for request in parsed_file.requests):
@@ -379,23 +396,23 @@ def _print_requests(
 def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
     return {
         "line": result.line, "program": row.program, "group": row.group, "hours": row.typed,
-        "keeps": shortened(result.rooms), "why": result.reason,
+        "keeps": abbreviate_room_ids(result.rooms), "why": result.reason,
     }  # fmt: skip
 
 
-def _row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
+def _request_row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
     requirements = request.fit or ANY
     seats, needs, preferences, hours, group, weeks, *_ = requirements
     return {
         "line": request.line, "faculty": faculties[request.faculty_id], "program": request.program,
         "group": group or None, "classrooms": request.classrooms, "labs": request.labs, "seats": seats or None,
-        "hours": hours_in_short(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
+        "hours": format_hours_compactly(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
         "needs": ", ".join(needs) or None, "wishes": ", ".join(preferences) or None,
         "dates": dates or None, "also": ", ".join(requirements.also) or None,
     }  # fmt: skip
 
 
-def _dates(requirements: Requirements | None, calendar: TermCalendar | None) -> str:
+def _format_request_dates(requirements: Requirements | None, calendar: TermCalendar | None) -> str:
     """Return the dates of an event, or the first and last meeting of a series that is limited to some weeks."""
     times = booked_times(requirements, calendar) if weeks_in((requirements or ANY).times) else None
     days = list(dict.fromkeys(str(meeting.day) for meeting in times.occurrences())) if times else []

@@ -9,19 +9,19 @@ import click
 
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.terminal.output import printable
+from ops.terminal.output import printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.commands import REPEATED, SIMILAR_NAME
 from projections.rooms.domain.name_matching import are_alike
 
 
-def is_yes(question: str, *, default: bool = False) -> bool:
+def ask_yes_no(question: str, *, default: bool = False) -> bool:
     """Ask a yes/no question on the terminal. Ctrl-C aborts the command."""
     with interruptible():
         return click.confirm(question, default=default, err=True)
 
 
-def request_instead(request: ProgramRequest, response: Res) -> ProgramRequest | None:
+def resolve_mistake_warning(request: ProgramRequest, response: Res) -> ProgramRequest | None:
     """Handle a server's warning of a mistyped name or repeated request, asking the user if there is a terminal.
 
     Return the request to send instead, under a new transaction id, or None if the result is final.
@@ -30,12 +30,12 @@ def request_instead(request: ProgramRequest, response: Res) -> ProgramRequest | 
         return None
     unchecked_request = request._replace(checks=False, transaction_id=str(uuid4()))
     if not sys.stdin.isatty():
-        echo(f"note: {printable(response.reason or '')}; sending the request anyway", err=True)
+        echo(f"note: {printable_text(response.reason or '')}; sending the request anyway", err=True)
         return unchecked_request
-    echo(printable(response.reason or ""), err=True)
+    echo(printable_text(response.reason or ""), err=True)
     if response.code == REPEATED:
-        return unchecked_request if is_yes("Send the same request again?") else None
-    if not is_yes(f"Did you mean {printable(response.known)}?", default=True):
+        return unchecked_request if ask_yes_no("Send the same request again?") else None
+    if not ask_yes_no(f"Did you mean {printable_text(response.known)}?", default=True):
         return unchecked_request
     is_program = are_alike(
         request.program, response.known

@@ -6,7 +6,13 @@ from pathlib import Path
 
 import click
 
-from ops.rooms.options.import_files import faculties_of, print_rooms, remarks_fields, room_list_options, rooms_in
+from ops.rooms.options.import_files import (
+    diagnostics_to_json,
+    load_faculty_names,
+    print_room_file_summary,
+    read_room_file,
+    room_list_options,
+)
 from ops.terminal.exit_codes import OK, REFUSED
 from ops.terminal.options import FILE_THERE, ClusterOptions, cluster_options
 from ops.terminal.output import JSON, TABLE, output_option, print_json
@@ -37,14 +43,16 @@ def check(
       aulario room check rooms.csv --columns room,type,seats,-,accessible --kind "Workshop=lab"
       aulario room check rooms.xlsx --sheet "Building A" --sheet "Building B"
     """
-    room_import = rooms_in(file, columns, kinds, sheets, faculties_of(cluster.directory, cluster.config_file))
+    room_import = read_room_file(
+        file, columns, kinds, sheets, load_faculty_names(cluster.directory, cluster.config_file)
+    )
     if output == JSON:
         print_json({
             "rooms": [room._asdict() | {"kept_for": list(map(str, room.kept_for))} for room in room_import.rooms],
             "columns": [column._asdict() for column in room_import.columns],
-            "notes": remarks_fields(room_import.notes),
-            "problems": remarks_fields(room_import.problems),
+            "notes": diagnostics_to_json(room_import.notes),
+            "problems": diagnostics_to_json(room_import.problems),
         })  # fmt: skip
     else:
-        print_rooms(file, room_import)
+        print_room_file_summary(file, room_import)
     raise click.exceptions.Exit(OK if room_import.catalog is not None else REFUSED)

@@ -11,20 +11,26 @@ import click
 
 from nodes.rooms.catalog_file import configured_catalog
 from ops.log.log_point import LogPoint, at_option
-from ops.log.most_recent_log import from_longest_log, log_options
+from ops.log.most_recent_log import log_options, query_longest_log
 from ops.rooms.closed_term_note import print_closed_term_note
-from ops.rooms.options.booking_times import times_typed
-from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
+from ops.rooms.options.booking_times import parse_times_option
+from ops.rooms.options.default_term import default_term, find_config_for_log, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
-from ops.rooms.services.placement_fields import filled, spread_details, used_columns
+from ops.rooms.services.placement_fields import expand_detail_columns, non_empty_columns, non_empty_fields
 from ops.terminal.listing import print_listing
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
-from ops.text.dates import limits_in_words, weekly_hours
+from ops.text.dates import date_limits_in_words, weekly_hours
 from ops.text.placements import closure_in_words, room_use_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import SEATS_MAX, Room, positions_in
-from projections.rooms.domain.meeting_times import Hours, hour_texts, hours_in_short, hours_of, weeks_in
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    format_hours_compactly,
+    hour_texts,
+    parse_meeting_times,
+    weeks_in,
+)
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
@@ -86,21 +92,21 @@ def list_rooms(
     """
     if free and taken:
         raise click.UsageError("give either --free or --taken")
-    hours = times_typed(when, 0, cluster, term)
+    hours = parse_times_option(when, 0, cluster, term)
 
-    def rooms(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
+    def build_room_rows(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         term_name = default_term(cluster, history) if term is None else term
         # Today's configuration says nothing about the rooms at an earlier point.
-        config = config_of_log(cluster, history) if term_name not in history.terms and at is None else None
+        config = find_config_for_log(cluster, history) if term_name not in history.terms and at is None else None
         if config is not None and term_name in (config.current_term, *(config.terms or ())):
-            return [_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
+            return [_room_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
         require_term(term_name, history.terms)
         last_open_seq = history.terms[term_name].last_seq
         print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
         return _term_rows(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
 
-    all_rows = from_longest_log(cluster, RequestHistory(), rooms, at=at)
+    all_rows = query_longest_log(cluster, RequestHistory(), build_room_rows, at=at)
     selected_rows = [
         row for row in all_rows
         if (not free or row["state"] == FREE)
@@ -118,20 +124,20 @@ def _term_rows(history: RequestHistory, term: str, hours: Hours, today: date | N
     """Return a row for each room and booking. Without `today`, past meetings count, also those of released sections."""
     term_history = history.terms[term]
     if term_history.closed_seq is not None:
-        return list(map(_row, room_states(history, term, history.seq)))
+        return list(map(_room_row, room_states(history, term, history.seq)))
     searched = searched_hours(hours, term_history.calendar_at(history.seq), today)
     bookings = bookings_of(history, term, today=today, with_past=today is None)
-    closures, other_terms = limited_closures(history, term, today=today), _other_terms(history, term, searched)
+    closures, other_terms = limited_closures(history, term, today=today), _use_by_other_terms(history, term, searched)
     rows = []
     for state in room_states(history, term, history.seq, hours, today, with_past=today is None):
         uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in other_terms.get(part, ()))
-        notes = _closure_field(state.room, closures) | filled(other_terms="; ".join(uses))
-        for booking in _bookings_in(state.room, bookings, hours and searched) or (None,):
-            rows.append(_row(state) | (_occupant_fields(history, booking) if booking else {}) | notes)
+        notes = _closure_field(state.room, closures) | non_empty_fields(other_terms="; ".join(uses))
+        for booking in _room_bookings(state.room, bookings, hours and searched) or (None,):
+            rows.append(_room_row(state) | (_occupant_fields(history, booking) if booking else {}) | notes)
     return rows
 
 
-def _other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
+def _use_by_other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
     """Describe what overlapping terms do with each single room at these times."""
     term_history, descriptions = history.terms[term], defaultdict[str, list[str]](list)
     calendar = term_history.calendar_at(history.seq)
@@ -139,7 +145,7 @@ def _other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[st
         if use.times.overlaps(requested_times(calendar, hours)):
             for position in positions_in(use.rooms):
                 descriptions[term_history.catalog.ids[position]].append(
-                    room_use_in_words(history, use, calendar, texts_of("en"))
+                    room_use_in_words(history, use, calendar, get_translations("en"))
                 )
     return descriptions
 
@@ -155,13 +161,15 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
          "hours": ", ".join(row["hours"]), "also": "; ".join(row.get("also", ())) or None}
         for row in selected_rows
     ]  # fmt: skip
-    detail_columns = spread_details(rows)
+    detail_columns = expand_detail_columns(rows)
     columns = [column for column in COLUMNS if column not in hidden]
-    columns += [*used_columns(rows, APPENDED_COLUMNS), *detail_columns]
+    columns += [*non_empty_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
         for row, fields in zip(rows, selected_rows, strict=True):
             # Parsed one by one, because the hours of different dates may overlap.
-            row["hours"] = hours_in_short(tuple(slot for text in fields["hours"] for slot in hours_of([text])))
+            row["hours"] = format_hours_compactly(
+                tuple(slot for text in fields["hours"] for slot in parse_meeting_times([text]))
+            )
         optional_columns = (
             "dates",
             "closed",
@@ -181,7 +189,7 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
         print_rows(rows, columns, output)
 
 
-def _bookings_in(room: Room, bookings: Mapping[str, Sequence[Booking]], hours: Hours) -> Sequence[Booking]:
+def _room_bookings(room: Room, bookings: Mapping[str, Sequence[Booking]], hours: Hours) -> Sequence[Booking]:
     """Return the distinct bookings of a room or its parts at these times, in weekly order."""
     overlapping = {
         booking for part in room.parts or (room.id,) for booking in bookings.get(part, ()) if booking.overlaps(hours)
@@ -189,7 +197,7 @@ def _bookings_in(room: Room, bookings: Mapping[str, Sequence[Booking]], hours: H
     return sorted(overlapping, key=weekly_order)
 
 
-def _row(state: RoomState) -> dict[str, Any]:
+def _room_row(state: RoomState) -> dict[str, Any]:
     room = state.room
     return {
         "id": room.id, "kind": room.kind, "building": room.building, "seats": room.seats or None, "labels": room.labels,
@@ -199,7 +207,7 @@ def _row(state: RoomState) -> dict[str, Any]:
 
 
 def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any]:
-    lifecycle = RequestQuery(history).story(booking.request)
+    lifecycle = RequestQuery(history).lifecycle_of(booking.request)
     assert lifecycle is not None, "every booking belongs to a request"
     return {
         "faculty": lifecycle.faculty,
@@ -207,9 +215,9 @@ def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any
         "transaction": lifecycle.transaction_id,
         "group": lifecycle.group,
         "hours": hour_texts(weekly_hours(booking.when)),
-        **filled(
+        **non_empty_fields(
             also=lifecycle.fit and lifecycle.fit.also,
-            dates=limits_in_words(booking.when, texts_of("en")),
+            dates=date_limits_in_words(booking.when, get_translations("en")),
             details=lifecycle.details,
         ),
     }
@@ -217,6 +225,6 @@ def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any
 
 def _closure_field(room: Room, closures: Mapping[str, RoomClosure]) -> dict[str, Any]:
     part_closures = [closures[part] for part in room.parts or (room.id,) if part in closures]
-    return filled(
-        closed="; ".join(dict.fromkeys(closure_in_words(closure, texts_of("en")) for closure in part_closures))
+    return non_empty_fields(
+        closed="; ".join(dict.fromkeys(closure_in_words(closure, get_translations("en")) for closure in part_closures))
     )

@@ -12,13 +12,13 @@ from typing import Any
 import click
 
 from ops.log.log_point import LogPoint, TimePoint, at_option
-from ops.log.most_recent_log import from_longest_log, log_options
+from ops.log.most_recent_log import log_options, query_longest_log
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
-from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
+from ops.rooms.options.default_term import default_term, find_config_for_log, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
-from ops.rooms.services.calendar_sections import TermSections, find_subject, select_sections
+from ops.rooms.services.calendar_sections import TermSections, find_feed_subject, select_sections
 from ops.rooms.services.export_rows import COLUMNS, ICS
-from ops.rooms.services.placement_fields import filled, spread_details, used_columns
+from ops.rooms.services.placement_fields import expand_detail_columns, non_empty_columns, non_empty_fields
 from ops.rooms.services.timetable import (
     APPENDED_COLUMNS,
     TimetableFilters,
@@ -33,35 +33,35 @@ from ops.rooms.services.timetable import (
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.listing import print_listing
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, printable
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, printable_text
 from ops.terminal.time_zone import warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
 from ops.text.placements import room_use_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import uses_in_other_terms
-from projections.rooms.queries.timetable import is_listed_under, requirements_of, week_of
-from projections.rooms.queries.upcoming import running_day
+from projections.rooms.queries.timetable import is_listed_under, requirements_of, weekly_timetable
+from projections.rooms.queries.upcoming import today_if_running
 
 
-def _optional_room(command: Command) -> Command:
+def _add_optional_room_argument(command: Command) -> Command:
     """Add the optional argument ROOM before DATA_DIR. A lone argument that names a log is taken as DATA_DIR."""
 
-    def run(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:
+    def call_with_room(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:
         if room is not None and data_dir is None and is_standalone_log(Path(room)):
             room, data_dir = None, LOG_DIRECTORY.convert(room, None, None)
         return command(room=room, data_dir=data_dir, **options)
 
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_with_room, command)
     return click.argument("room", type=NAME, required=False)(wrapper)  # type: ignore[no-any-return]
 
 
 @click.command()
-@_optional_room
+@_add_optional_room_argument
 @log_options
 @at_option
 @click.option("--building", type=NAME, help="Only the rooms of this building.")
@@ -109,25 +109,28 @@ def week(
     if on and (whole_term or output == ICS):
         raise click.UsageError("--on cannot be combined with --whole-term or -o ics")
     if output == ICS:
-        click.echo(_calendar(cluster, at, term, first, last, room=room, building=building, program=program), nl=False)
+        click.echo(
+            _build_calendar_file(cluster, at, term, first, last, room=room, building=building, program=program),
+            nl=False,
+        )
         return
 
-    def read(history: RequestHistory) -> tuple[list[dict[str, Any]], Sequence[str]]:
+    def read_timetable(history: RequestHistory) -> tuple[list[dict[str, Any]], Sequence[str]]:
         filters = TimetableFilters(room, building, program)
         if on is not None:
-            return _day(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date()), ()
+            return _day_meeting_rows(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date()), ()
         term_name = default_term(cluster, history) if term is None else term
-        return _week(history, term_name, filters, None if whole_term else viewed_day(history, at))
+        return _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
 
     meeting_day = None if on is None else TimePoint(on, timedelta(days=1))
-    rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at, meeting_day=meeting_day)
+    rows, notes = query_longest_log(cluster, RequestHistory(), read_timetable, at=at, meeting_day=meeting_day)
     _print_week(rows, notes, output, COLUMNS if on is None else ("date", "term", *COLUMNS))
 
 
 def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, fields: Sequence[str]) -> None:
     """Print the meetings, followed by the notes, which go to stderr if the output is for a program."""
-    detail_columns = () if output == JSON else spread_details(rows)
-    columns = [*fields, *used_columns(rows, APPENDED_COLUMNS), *detail_columns]
+    detail_columns = () if output == JSON else expand_detail_columns(rows)
+    columns = [*fields, *non_empty_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         visible_columns = [column for column in columns if column not in empty]
@@ -138,10 +141,10 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
     else:
         print_rows(rows, columns, output)
     for note in notes:
-        echo(printable(note), err=output != TABLE)
+        echo(printable_text(note), err=output != TABLE)
 
 
-def _calendar(
+def _build_calendar_file(
     cluster: ClusterOptions,
     log_point: LogPoint | None,
     term: str | None,
@@ -150,25 +153,25 @@ def _calendar(
     **filters: str | None,
 ) -> bytes:
     """Return the calendar file for a room, building or program: weekly if `first` and `last` are given."""
-    from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
+    from ops.rooms.services.calendar_files import render_dated_calendar, render_weekly_calendar
 
     if (first is None) != (last is None) or (first and last and first > last):
         raise click.UsageError("give both days, the earlier one first: --from 2026-08-03 --to 2026-11-28")
 
-    def read(history: RequestHistory) -> TermSections:
+    def read_calendar_file(history: RequestHistory) -> TermSections:
         term_name = default_term(cluster, history) if term is None else term
         require_term(term_name, history.terms)
         names = {}
         for kind, name in filters.items():
-            names[kind] = name and find_subject(history, kind, name, [term_name])
+            names[kind] = name and find_feed_subject(history, kind, name, [term_name])
             if name and not names[kind]:
                 raise CommandExit(f"there is no {kind} {name}", USAGE)
         return select_sections(history, term_name, **names)
 
-    sections = from_longest_log(cluster, RequestHistory(), read, at=log_point)
+    sections = query_longest_log(cluster, RequestHistory(), read_calendar_file, at=log_point)
     if first and last:
         try:
-            return weekly_calendar(sections, first.date(), last.date())
+            return render_weekly_calendar(sections, first.date(), last.date())
         except InvalidDates as error:
             raise click.UsageError(str(error)) from None
     if sections.calendar is None:
@@ -176,10 +179,10 @@ def _calendar(
             "the term has no dates: set them with `aulario term dates`, or give --from 2026-08-03 --to 2026-11-28"
         )
     warn_if_zone_is_unknown()
-    return dated_calendar([sections])
+    return render_dated_calendar([sections])
 
 
-def _week(
+def _week_rows_and_notes(
     history: RequestHistory, term: str, typed_filters: TimetableFilters, today: date | None
 ) -> tuple[list[dict[str, Any]], Sequence[str]]:
     """Return the rows that match the filters, and notes on breaks, closures, other terms and meetings without a room.
@@ -187,24 +190,25 @@ def _week(
     Raise CommandExit for an unknown term, room, building or program.
     """
     require_term(term, history.terms)
-    catalog, translate = history.terms[term].catalog, texts_of("en")
+    catalog, translate = history.terms[term].catalog, get_translations("en")
     try:
-        filters = resolve_filters(history, term, catalog.offered, typed_filters)
+        filters = resolve_filters(history, term, catalog.current_rooms, typed_filters)
     except UnknownName as error:
         raise CommandExit(str(error), USAGE) from None
     rows = [
-        timetable_row(history, meeting, translate) | filled(details=dict(requirements_of(history, meeting).details))
-        for meeting in week_of(history, term, **filters._asdict(), today=today, with_past=today is None)
+        timetable_row(history, meeting, translate)
+        | non_empty_fields(details=dict(requirements_of(history, meeting).details))
+        for meeting in weekly_timetable(history, term, **filters._asdict(), today=today, with_past=today is None)
     ]
     notes = break_notes(history.terms[term].calendar_at(history.seq), translate)
     if filters.program is not None:
         return rows, notes + unplaced_notes(history, term, filters.program, translate, today)
-    rooms = _selected_rooms(catalog, filters)
+    rooms = _selected_room_mask(catalog, filters)
     notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, translate, today)
     return rows, notes + (list(_other_term_notes(history, term, rooms, today)) if filters.room else [])
 
 
-def _selected_rooms(catalog: Catalog, filters: TimetableFilters) -> int:
+def _selected_room_mask(catalog: Catalog, filters: TimetableFilters) -> int:
     """Return the bitmask of the single rooms that the filters select."""
     return catalog.mask(
         position for position, room in enumerate(catalog.rooms)
@@ -215,13 +219,13 @@ def _selected_rooms(catalog: Catalog, filters: TimetableFilters) -> int:
 def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today: date | None) -> Iterator[str]:
     calendar = history.terms[term].calendar_at(history.seq)
     for use in uses_in_other_terms(history, history.terms[term], history.seq):
-        if use.rooms & room_mask and calendar and use.times.overlaps(calendar.days(running_day(calendar, today))):
-            yield f"In another term: {room_use_in_words(history, use, calendar, texts_of('en'))}"
+        if use.rooms & room_mask and calendar and use.times.overlaps(calendar.days(today_if_running(calendar, today))):
+            yield f"In another term: {room_use_in_words(history, use, calendar, get_translations('en'))}"
 
 
 def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | None, day: date) -> list[str]:
     """Return `term`, or all terms that contain a date. Raise CommandExit if that leaves none."""
-    config = config_of_log(cluster, history)
+    config = find_config_for_log(cluster, history)
     terms = terms_on(history, day, None if config is None else config.current_term, with_closed=True)
     if term is None:
         if not terms:
@@ -235,7 +239,7 @@ def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | 
     return [term]
 
 
-def _day(
+def _day_meeting_rows(
     history: RequestHistory, terms: Sequence[str], typed_filters: TimetableFilters, day: date
 ) -> list[dict[str, Any]]:
     """Return the rows of a date's meetings. Raise CommandExit if no term knows the room, building or program."""
@@ -247,7 +251,7 @@ def _day(
         except UnknownName as error:
             errors.append(error)
             continue
-        mask = _selected_rooms(catalog, filters)
+        mask = _selected_room_mask(catalog, filters)
         rooms = {room.id: room for room, bits in zip(catalog.rooms, catalog.bits, strict=True) if bits & mask}
         for meeting in PlacementQuery(history, term).meetings_on(day):
             section, program = meeting.section, filters.program

@@ -10,10 +10,16 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.operator_requests import ReplyOptions, as_option, ask, check, keys_again
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.operator_requests import (
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
 from ops.rooms.services.logged_settings import current_configuration
-from ops.terminal.confirmation import confirmed, yes_option
+from ops.terminal.confirmation import ask_confirmation, yes_option
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import (
     NAME,
@@ -21,7 +27,7 @@ from ops.terminal.options import (
     cluster_options,
     pasteable_command,
 )
-from ops.terminal.output import JSON, TABLE, count, output_option, printable
+from ops.terminal.output import JSON, TABLE, format_count, output_option, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.history.store import RequestHistory
 
@@ -50,37 +56,39 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
       aulario term close 2025-2 --as operator:ana --yes -o json
     """
     request = CloseRequest(str(uuid.uuid4()), name)
-    cluster_flags = cluster.where
-    check(request, principal)
+    cluster_flags = cluster.cluster_flag
+    validate_request(request, principal)
     options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster_flags, output)
     config = current_configuration(cluster)
-    if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _closing_effect(name, cluster)):
+    if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _describe_closing_effect(name, cluster)):
         echo(effect, err=True)
-        confirmed(f"Close term {printable(name)} permanently? It cannot be reopened.", yes=False)
-    ask(config, request, principal, options)
+        ask_confirmation(f"Close term {printable_text(name)} permanently? It cannot be reopened.", yes=False)
+    send_and_print_reply(config, request, principal, options)
 
 
-def _closing_effect(name: str, cluster: ClusterOptions) -> str | None:
+def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
     """Describe what closing a term would end, according to the log on this machine. Return None if it is closed."""
 
-    def read(history: RequestHistory) -> str | None:
+    def describe_from_history(history: RequestHistory) -> str | None:
         term = history.terms.get(name)
         if term is None:
-            return f"The log on this machine has no term {printable(name)}."
+            return f"The log on this machine has no term {printable_text(name)}."
         if term.closed_seq is not None:
             return None
-        holders = list(history.holders(term, history.seq))
+        holders = list(history.room_occupants(term, history.seq))
         confirmed_holders = [holder for holder in holders if not holder.waits]
-        allocations = count(len({holder.row for holder in confirmed_holders}), "allocation")
-        rooms = count(term.catalog.mask(holder.position for holder in confirmed_holders).bit_count(), "room")
-        proposals = count(len({holder.row for holder in holders if holder.waits}), "pending proposal")
-        return f"Closing term {printable(name)} ends {allocations} in {rooms}, and {proposals}."
+        allocations = format_count(len({holder.row for holder in confirmed_holders}), "allocation")
+        rooms = format_count(term.catalog.mask(holder.position for holder in confirmed_holders).bit_count(), "room")
+        proposals = format_count(len({holder.row for holder in holders if holder.waits}), "pending proposal")
+        return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
 
     try:
-        return from_longest_log(cluster, RequestHistory(), read, quiet=True)
+        return query_longest_log(cluster, RequestHistory(), describe_from_history, quiet=True)
     except (CommandExit, LogError, PermissionError):
-        return f"Closing term {printable(name)} ends all of its allocations; this machine has no log to count them."
+        return (
+            f"Closing term {printable_text(name)} ends all of its allocations; this machine has no log to count them."
+        )
 
 
 def _retry_command(request: CloseRequest, cluster_flags: str, principal: Principal) -> str:
-    return pasteable_command("term close", [request.term], cluster_flags, keys_again(principal))
+    return pasteable_command("term close", [request.term], cluster_flags, principal_retry_option(principal))

@@ -13,16 +13,23 @@ import click
 from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import DatesRequest, Receipt
-from ops.log.committed_history import read_after
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.correction_submission import dry_run_option, effect_details, print_dry_run, try_command
-from ops.rooms.operator_requests import ReplyDetails, ReplyOptions, as_option, ask, check, keys_again
-from ops.rooms.options.term_dates import break_typed, date_typed, read_calendar
+from ops.log.committed_history import read_once_committed
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.correction_submission import dry_run_on_local_log, dry_run_option, effect_details, print_dry_run
+from ops.rooms.operator_requests import (
+    ReplyDetails,
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
+from ops.rooms.options.term_dates import parse_break_option, parse_date_option, read_calendar
 from ops.rooms.services.correction_effects import applied_effects
-from ops.rooms.services.term_dates import break_text, calendar_fields, calendar_of
+from ops.rooms.services.term_dates import calendar_json_fields, find_term_calendar, format_term_break
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, pasteable_option
-from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable
+from ops.terminal.output import JSON, TABLE, format_count, output_option, print_json, printable_text
 from ops.terminal.time_zone import today
 from ops.terminal.wrapping import terminal_width
 from projections.rooms.commands import SetTermDates
@@ -36,11 +43,11 @@ SHOWN_MAX: Final = 20
 
 @click.command("dates")
 @click.argument("name", metavar="TERM", type=NAME)
-@click.argument("first", type=date_typed, required=False)
-@click.argument("last", type=date_typed, required=False)
-@click.option("--pause", "breaks", type=break_typed, multiple=True, metavar='"DATE[..DATE] NAME"',
+@click.argument("first", type=parse_date_option, required=False)
+@click.argument("last", type=parse_date_option, required=False)
+@click.option("--pause", "breaks", type=parse_break_option, multiple=True, metavar='"DATE[..DATE] NAME"',
               help="Add a break, such as a holiday or an exam week. May be repeated.")  # fmt: skip
-@click.option("--drop-pause", "drops", type=date_typed, multiple=True, metavar="DATE",
+@click.option("--drop-pause", "drops", type=parse_date_option, multiple=True, metavar="DATE",
               help="Remove the break that begins on this day. May be repeated.")  # fmt: skip
 @dry_run_option
 @as_option
@@ -73,67 +80,75 @@ def term_dates(
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")
     if first is None and not breaks and not drops:
-        _show(name, read_calendar(cluster, name, quiet=False), cluster, output)
+        _print_term_dates(name, read_calendar(cluster, name, quiet=False), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
     pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
     request = DatesRequest(str(uuid.uuid4()), name, start, end, pauses, tuple(map(str, drops)))
-    check(request, principal)
+    validate_request(request, principal)
     command = SetTermDates(request.transaction_id, name, str(principal), start, end, pauses, request.drops)
     if is_dry_run:
-        _preview(command, cluster, output)
+        _preview_and_exit(command, cluster, output)
     retry_command = pasteable_command(
         "term dates", [name, *filter(None, (start, end))],
-        *(pasteable_option("--pause", break_text(term_break)) for term_break in breaks),
-        *(pasteable_option("--drop-pause", day) for day in drops), cluster.where, keys_again(principal),
+        *(pasteable_option("--pause", format_term_break(term_break)) for term_break in breaks),
+        *(pasteable_option("--drop-pause", day) for day in drops), cluster.cluster_flag, principal_retry_option(principal),
     )  # fmt: skip
-    options = ReplyOptions(retry_command, cluster.where, output)
-    ask(cluster.configuration(), request, principal, options, partial(_result, command, cluster, output))
+    options = ReplyOptions(retry_command, cluster.cluster_flag, output)
+    send_and_print_reply(
+        cluster.load_configuration(),
+        request,
+        principal,
+        options,
+        partial(_read_change_details, command, cluster, output),
+    )
 
 
-def _show(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
+def _print_term_dates(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
     if output == JSON:
-        print_json({"term": term_name, **calendar_fields(calendar)})
+        print_json({"term": term_name, **calendar_json_fields(calendar)})
     elif calendar is None:
-        command = pasteable_command("term dates", [term_name, "FIRST", "LAST"], cluster.where)
-        click.echo(f"Term {printable(term_name)} has no dates. To set them, run:\n  {command}")
+        command = pasteable_command("term dates", [term_name, "FIRST", "LAST"], cluster.cluster_flag)
+        click.echo(f"Term {printable_text(term_name)} has no dates. To set them, run:\n  {command}")
     else:
-        click.echo("\n".join((f"term         {printable(term_name)}", *_lines(calendar))))
+        click.echo("\n".join((f"term         {printable_text(term_name)}", *_calendar_lines(calendar))))
 
 
-def _preview(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoReturn:
-    result = try_command(cluster, command)
+def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoReturn:
+    result = dry_run_on_local_log(cluster, command)
     if (refusal := result.refusal) is not None:
-        raise CommandExit(printable(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
+        raise CommandExit(printable_text(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
 
-    def read(history: RequestHistory) -> TermCalendar:
-        return changed_calendar(calendar_of(history, command.term, term_calendars), command)
+    def read_new_calendar(history: RequestHistory) -> TermCalendar:
+        return changed_calendar(find_term_calendar(history, command.term, term_calendars), command)
 
-    term_calendars = configured_calendars(cluster.configuration())
-    calendar = from_longest_log(cluster, RequestHistory(), read, quiet=True)
-    print_dry_run({"semester": command.term}, _details(calendar, result.effects, output), output)
+    term_calendars = configured_calendars(cluster.load_configuration())
+    calendar = query_longest_log(cluster, RequestHistory(), read_new_calendar, quiet=True)
+    print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
 
 
-def _result(command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None) -> ReplyDetails:
+def _read_change_details(
+    command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None
+) -> ReplyDetails:
     """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
     seq, day = 0 if receipt is None else receipt.seq, today()
 
-    def read(history: RequestHistory) -> tuple[TermCalendar | None, Sequence[BookingEffect]]:
-        return calendar_of(history, command.term, {}), applied_effects(history, command, seq, day)
+    def read_dates_and_effects(history: RequestHistory) -> tuple[TermCalendar | None, Sequence[BookingEffect]]:
+        return find_term_calendar(history, command.term, {}), applied_effects(history, command, seq, day)
 
-    calendar, effects = read_after(cluster, seq, read) or (None, None)
-    return effect_details(None, output) if calendar is None else _details(calendar, effects, output)
+    calendar, effects = read_once_committed(cluster, seq, read_dates_and_effects) or (None, None)
+    return effect_details(None, output) if calendar is None else _build_reply_details(calendar, effects, output)
 
 
-def _details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
     # A new holiday may affect every section of the term, which would push the result off the screen.
     visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
     fields, lines = effect_details(visible_effects, output)
     if omitted_count := len(effects or ()) - len(visible_effects or ()):
-        lines = [*lines, f"and {count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
-    return ReplyDetails({**calendar_fields(calendar), **fields}, [*_lines(calendar), *lines])
+        lines = [*lines, f"and {format_count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
+    return ReplyDetails({**calendar_json_fields(calendar), **fields}, [*_calendar_lines(calendar), *lines])
 
 
-def _lines(calendar: TermCalendar) -> list[str]:
-    dates = f"dates        {calendar.first} to {calendar.last} ({count(calendar.week_count, 'week')})"
-    return [dates, *(f"break        {printable(break_text(term_break))}" for term_break in calendar.breaks)]
+def _calendar_lines(calendar: TermCalendar) -> list[str]:
+    dates = f"dates        {calendar.first} to {calendar.last} ({format_count(calendar.week_count, 'week')})"
+    return [dates, *(f"break        {printable_text(format_term_break(term_break))}" for term_break in calendar.breaks)]

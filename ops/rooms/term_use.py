@@ -8,12 +8,12 @@ import click
 
 from es.errors import LogError
 from nodes.rooms.principals import Principal
-from ops.log.most_recent_log import from_longest_log
+from ops.log.most_recent_log import query_longest_log
 from ops.rooms.operator_requests import as_option
-from ops.rooms.services.server_requests import change_directory
+from ops.rooms.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import NAME, ClusterOptions, cluster_options, require_name
-from ops.terminal.output import printable
+from ops.terminal.options import NAME, ClusterOptions, cluster_options, require_valid_name
+from ops.terminal.output import printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.history.store import RequestHistory
@@ -36,13 +36,13 @@ def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
     Example:
       aulario term use 2026-2 --dir cluster
     """
-    require_name("TERM", name)
-    config = cluster.configuration()
+    require_valid_name("TERM", name)
+    config = cluster.load_configuration()
     if config.terms is not None and name not in config.terms:
-        raise CommandExit(f"{printable(name)} is not listed in terms; add it to aulario.toml and restart", REFUSED)
-    change_directory(config, CurrentTermChosen(name), principal, "choose the term")
-    click.echo(f"The current term is {printable(name)}.")
+        raise CommandExit(f"{printable_text(name)} is not listed in terms; add it to aulario.toml and restart", REFUSED)
+    send_directory_change(config, CurrentTermChosen(name), principal, "choose the term")
+    click.echo(f"The current term is {printable_text(name)}.")
     # A mistyped name would otherwise go unnoticed until requests had opened a term with it.
     with suppress(CommandExit, LogError, OSError):  # this machine may have no log
-        if not from_longest_log(cluster, RequestHistory(), lambda history: name in history.terms, quiet=True):
-            echo(f"note: {printable(name)} does not exist yet; the next request will open it", err=True)
+        if not query_longest_log(cluster, RequestHistory(), lambda history: name in history.terms, quiet=True):
+            echo(f"note: {printable_text(name)} does not exist yet; the next request will open it", err=True)

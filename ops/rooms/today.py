@@ -11,15 +11,15 @@ from typing import Any, Final
 import click
 
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
-from ops.log.most_recent_log import from_longest_log, log_options
-from ops.rooms.options.default_term import config_of_log, default_term, require_term
+from ops.log.most_recent_log import log_options, query_longest_log
+from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
 from ops.terminal import time_zone
 from ops.terminal.options import NAME, ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table, printable
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table, printable_text
 from ops.terminal.wrapping import echo
 from ops.text.dates import date_in_words
-from ops.text.today import closure_in_words, section_in_words, term_in_words
-from ops.text.translations import Translations, texts_of
+from ops.text.today import closure_in_words, section_problem_in_words, term_position_in_words
+from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.history.store import RequestHistory
@@ -61,46 +61,52 @@ def today(
       aulario today --free --on 2026-10-14
       aulario today --faculty 1 -o csv > to-decide.csv
     """
-    cluster = cluster.loading_once()
-    overviews = from_longest_log(cluster, RequestHistory(), lambda history: _read(history, cluster, term, on))
-    translate = texts_of("en")
+    cluster = cluster.with_cached_configuration()
+    overviews = query_longest_log(
+        cluster, RequestHistory(), lambda history: _read_overviews(history, cluster, term, on)
+    )
+    translate = get_translations("en")
     if free:  # the first term's grid already accounts for the others
-        _print_free(overviews[0], output, translate)
+        _print_free_rooms(overviews[0], output, translate)
     elif output != TABLE:
         rows: list[Mapping[str, Any]] = []
         for overview in overviews:
             _print_heading(overview, output, translate)
             term_field = {"term": overview.term} if overviews[1:] else {}
-            rows += [{**row, **term_field} for row in _pending_rows(overview, faculty_id, translate)]
+            rows += [{**row, **term_field} for row in _pending_decision_rows(overview, faculty_id, translate)]
         print_rows(rows, (*COLUMNS, "term") if overviews[1:] else COLUMNS, output)
     else:
         for index, overview in enumerate(overviews):
             if index:
                 click.echo()
             _print_heading(overview, output, translate)
-            _print_pending(list(_pending_rows(overview, faculty_id, translate)), None if show_all else SHOWN, translate)
+            _print_pending_decisions(
+                list(_pending_decision_rows(overview, faculty_id, translate)), None if show_all else SHOWN, translate
+            )
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario request --file FILE")
 
 
 def _print_heading(overview: Overview, output: str, translate: Translations) -> None:
-    heading = f"{date_in_words(overview.today, translate, weekday=True)}. {term_in_words(overview, translate)}"
-    click.echo(printable(heading), err=output != TABLE)
+    heading = f"{date_in_words(overview.today, translate, weekday=True)}. {term_position_in_words(overview, translate)}"
+    click.echo(printable_text(heading), err=output != TABLE)
 
 
-def _print_free(overview: Overview, output: str, translate: Translations) -> None:
+def _print_free_rooms(overview: Overview, output: str, translate: Translations) -> None:
     _print_heading(overview, output, translate)
     if output == TABLE:
         _print_grid(overview.day, translate)
     else:
-        print_rows(_free_rows(overview.day), FREE_COLUMNS, output)
+        print_rows(_free_room_rows(overview.day), FREE_COLUMNS, output)
     if other_terms := overview.availability.other_terms:
-        echo(printable(translate("today.shared_with", terms=", ".join(other_terms))), err=output != TABLE)
+        echo(printable_text(translate("today.shared_with", terms=", ".join(other_terms))), err=output != TABLE)
 
 
-def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None) -> list[Overview]:
+def _read_overviews(
+    history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None
+) -> list[Overview]:
     """Return the overview of `term`, or of each term in progress, or else of the default term."""
-    config = config_of_log(cluster, history)  # first, because loading the configuration sets the time zone
+    config = find_config_for_log(cluster, history)  # first, because loading the configuration sets the time zone
     day = on.date() if on else time_zone.today()
     if term is None and (terms := terms_on(history, day, None if config is None else config.current_term)):
         return [overview_of(history, term_name, day) for term_name in terms]
@@ -112,29 +118,33 @@ def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on
     return [overview_of(history, term, day)]
 
 
-def _pending_rows(overview: Overview, faculty_id: int | None, translate: Translations) -> Iterator[Mapping[str, Any]]:
+def _pending_decision_rows(
+    overview: Overview, faculty_id: int | None, translate: Translations
+) -> Iterator[Mapping[str, Any]]:
     empty = dict.fromkeys(COLUMNS)
     for section in overview.pending.sections:
         if faculty_id in (None, section.faculty_id):
-            yield empty | _dates(section.when, overview.today) | {
+            yield empty | _date_range_fields(section.when, overview.today) | {
                 "kind": section.kind, "section": section.name, "seats": section.fit.seats or None,
                 "hours": hour_texts(section.fit.hours), "room": section.room and section.room.id,
                 "room_seats": section.room and section.room.seats, "larger_room": section.larger and section.larger.id,
                 "faculty_id": section.faculty_id, "transaction": section.transaction_id,
-                "detail": section_in_words(section, translate),
+                "detail": section_problem_in_words(section, translate),
             }  # fmt: skip
     for closure in overview.pending.closures:
-        common_fields = empty | _dates(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
+        common_fields = (
+            empty | _date_range_fields(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
+        )
         for room in closure.rooms:
             yield common_fields | {"kind": CLOSED_ROOM, "room": room}
 
 
-def _dates(dated_times: DatedTimes, today: date) -> dict[str, Any]:
+def _date_range_fields(dated_times: DatedTimes, today: date) -> dict[str, Any]:
     days = [str(occurrence.day) for occurrence in dated_times.occurrences() if occurrence.day >= today]
     return {"first": days[0], "last": days[-1]} if days else {}
 
 
-def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, translate: Translations) -> None:
+def _print_pending_decisions(rows: list[Mapping[str, Any]], limit: int | None, translate: Translations) -> None:
     if not rows:
         click.echo(translate("today.nothing"))
     for kind, group in groupby(rows, key=itemgetter("kind")):
@@ -147,7 +157,7 @@ def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, translate: 
             click.echo(f"  and {len(kind_rows) - limit} more; use --all to list them")
 
 
-def _free_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:
+def _free_room_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:
     for building, rooms, free_count in day.buildings:
         for hour in day.hours:
             values = str(day.day), hour, building, len(rooms), len(free_count[hour])

@@ -11,20 +11,20 @@ import click
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from nodes.transport.sockets import context
-from ops.log.most_recent_log import from_longest_log
+from ops.log.most_recent_log import query_longest_log
 from ops.rooms.correction_submission import ENGLISH, dry_run_option
 from ops.rooms.operator_requests import as_option
-from ops.rooms.request_prompts import is_yes
+from ops.rooms.request_prompts import ask_yes_no
 from ops.rooms.services.import_undo import UndoPlan, plan_undo
 from ops.rooms.services.server_requests import ask_primary, is_unanswered
 from ops.terminal.exit_codes import OK, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command
-from ops.terminal.output import JSON, TABLE, count, output_option, print_rows, printable, time_text
-from ops.terminal.progress import progress
+from ops.terminal.output import JSON, TABLE, format_count, format_timestamp, output_option, print_rows, printable_text
+from ops.terminal.progress import progress_reporter
 from ops.terminal.wrapping import echo
 from ops.text.actors import person_in_words
 from projections.rooms.commands import UNAVAILABLE
@@ -62,14 +62,14 @@ def undo_import(
       aulario undo-import --dry-run --dir cluster
       aulario undo-import 1532 --yes
     """
-    config = cluster.configuration()
-    imported, title = from_longest_log(cluster, RequestHistory(), partial(_find_import, which=which), quiet=True)
+    config = cluster.load_configuration()
+    imported, title = query_longest_log(cluster, RequestHistory(), partial(_find_import, which=which), quiet=True)
     if principal.kind != "operator" and any(principal != principals.faculty(owner) for owner in imported.faculty_ids):
         raise CommandExit(f"{principal} may not change all bookings of this import; undo it as an operator", REFUSED)
     planner = partial(plan_undo, imported=imported, actors=dict.fromkeys(imported.faculty_ids, str(principal)))
-    plan = from_longest_log(cluster, Fold([rooms_of(config)]), planner, quiet=True)
-    echo(printable(title), err=True)
-    changes = plan.outcome()
+    plan = query_longest_log(cluster, Fold([configured_machine(config)]), planner, quiet=True)
+    echo(printable_text(title), err=True)
+    changes = plan.all_changes()
     if is_dry_run or not (yes and plan.steps):
         _print_changes(changes, output)
     if is_dry_run or not plan.steps:
@@ -77,14 +77,14 @@ def undo_import(
     else:
         if not yes and not sys.stdin.isatty():
             raise CommandExit("nothing was changed; add --yes to undo the import", USAGE)
-        if not yes and not is_yes("Undo the import?"):
+        if not yes and not ask_yes_no("Undo the import?"):
             raise click.Abort
-        retry_command = pasteable_command("undo-import", [imported.import_id], "--yes", cluster.where)
-        refused = _send(config, plan, imported.import_id, principal, retry_command)
-        changes = plan.outcome(refused)
+        retry_command = pasteable_command("undo-import", [imported.import_id], "--yes", cluster.cluster_flag)
+        refused = _send_undo_steps(config, plan, imported.import_id, principal, retry_command)
+        changes = plan.all_changes(refused)
         _print_changes(changes if yes else refused, output)
         undone = sum(change.obstacle is None for change in changes)
-        echo(f"{count(undone, 'change')} undone, {len(changes) - undone} left alone", err=True)
+        echo(f"{format_count(undone, 'change')} undone, {len(changes) - undone} left alone", err=True)
     raise click.exceptions.Exit(REFUSED if any(change.obstacle for change in changes) else OK)
 
 
@@ -99,17 +99,20 @@ def _find_import(history: RequestHistory, which: str | None) -> tuple[ImportChan
     try:
         imported = import_changes(history, import_id)
     except UndoRefused as refusal:
-        raise CommandExit(printable(str(refusal)), REFUSED) from None
-    person, moment = person_in_words(history, imported.first_seq, ENGLISH), time_text(history.ts_us(imported.first_seq))
+        raise CommandExit(printable_text(str(refusal)), REFUSED) from None
+    person, moment = (
+        person_in_words(history, imported.first_seq, ENGLISH),
+        format_timestamp(history.ts_us(imported.first_seq)),
+    )
     return imported, f"import {import_id} into term {imported.term}, {moment}" + (f", by {person}" if person else "")
 
 
-def _send(
+def _send_undo_steps(
     config: ClusterConfig, plan: UndoPlan, import_id: str, principal: Principal, retry_command: str
 ) -> list[ImportChange]:
     """Send the steps, and return the changes that the servers refused. Raises CommandExit."""
     refused = []
-    with context() as sockets, progress("undoing changes") as report:
+    with context() as sockets, progress_reporter("undoing changes") as report:
         for number, step in enumerate(plan.steps):
             report(number, len(plan.steps))
             answer, _ = ask_primary(config, step.request(import_id), principal, sockets)
@@ -117,7 +120,7 @@ def _send(
                 raise CommandExit(
                     f"the undo is incomplete: {answer.reason}; continue with {retry_command}", UNREACHABLE
                 )
-            refused += step.refused(answer)
+            refused += step.refused_changes(answer)
     return refused
 
 

@@ -23,7 +23,7 @@ def short_hash(digest: str, *, err: bool = False) -> str:
     return digest if terminal_width(err=err) is None else digest[:HASH_CHARS]
 
 
-def short_ids(ids: Iterable[str], known_ids: Iterable[str]) -> dict[str, str]:
+def abbreviate_ids(ids: Iterable[str], known_ids: Iterable[str]) -> dict[str, str]:
     """Map each id to its shortest prefix that none of the other `known_ids` starts with.
 
     Only UUIDs are abbreviated. Any other id was chosen by a user, and its end may be what identifies it.
@@ -45,7 +45,7 @@ def may_be_abbreviated(typed_id: str) -> bool:
     return _UUID_PREFIX.fullmatch(typed_id.lower()) is not None
 
 
-def full_id(typed_id: str, known_ids: Iterable[str]) -> str:
+def expand_abbreviated_id(typed_id: str, known_ids: Iterable[str]) -> str:
     """Return the known UUID that `typed_id` abbreviates. Return a known id, or one without a match, unchanged.
 
     Raise CommandExit if several UUIDs start with it.

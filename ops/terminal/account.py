@@ -9,7 +9,7 @@ from es.name_validation import is_name
 from projections.rooms.domain.attribution import COMMAND, Attribution
 
 
-def command_user() -> Attribution:
+def invoking_user_name() -> Attribution:
     """Return the account that runs this command, or that ran `sudo` for it."""
     try:
         name = os.environ.get("SUDO_USER") or getpass.getuser()

@@ -11,7 +11,7 @@ from ops.terminal.exit_codes import REFUSED, CommandExit
 yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 
 
-def confirmed(question: str, yes: bool) -> None:
+def ask_confirmation(question: str, yes: bool) -> None:
     """Ask for confirmation unless `yes` is set.
 
     Raise CommandExit if the user declines, and click.UsageError if stdin is not a terminal.

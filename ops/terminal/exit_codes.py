@@ -72,7 +72,7 @@ _BAD_PATH_ERRNOS = frozenset({
 """The errno values for a path that is missing, of the wrong type or not accessible."""
 
 
-def ending(error: Exception) -> tuple[str, int] | None:
+def error_message_and_exit_code(error: Exception) -> tuple[str, int] | None:
     """Return the message and exit status for an expected or operating system error, or None for a bug."""
     if isinstance(error, CommandExit):
         return str(error), error.exit_code
@@ -90,13 +90,13 @@ def ending(error: Exception) -> tuple[str, int] | None:
     return None
 
 
-def leave_with(command: Callable[[], object]) -> NoReturn:
+def run_and_exit(command: Callable[[], object]) -> NoReturn:
     """Run a click command that has `standalone_mode` off, and exit with its status.
 
     Expected and operating system errors are printed to stderr without a traceback. Ctrl-C and SIGTERM exit with 130.
     Failing to write the output is an error.
     """
-    exit_code = _exit_code_of(command)
+    exit_code = _run_for_exit_code(command)
     try:
         sys.stdout.flush()
     except StdoutWriteFailed as error:
@@ -105,7 +105,7 @@ def leave_with(command: Callable[[], object]) -> NoReturn:
     sys.exit(exit_code)
 
 
-def _exit_code_of(command: Callable[[], object]) -> int:
+def _run_for_exit_code(command: Callable[[], object]) -> int:
     try:
         result = command()
         return result if isinstance(result, int) else OK
@@ -119,7 +119,7 @@ def _exit_code_of(command: Callable[[], object]) -> int:
         echo(message.getvalue().removesuffix("\n"), err=True)
         return error.exit_code
     except Exception as error:
-        known_ending = ending(error)
+        known_ending = error_message_and_exit_code(error)
         if known_ending is None:
             raise
         sentence, exit_code = known_ending

@@ -16,13 +16,13 @@ class LazyGroup(click.Group):
 
     def __init__(self, *arguments: Any, lazy: Mapping[str, str], **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._lazy = lazy
+        self._command_import_paths = lazy
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return sorted(self._lazy)
+        return sorted(self._command_import_paths)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if (import_path := self._lazy.get(cmd_name)) is None:
+        if (import_path := self._command_import_paths.get(cmd_name)) is None:
             return None
         module, _, attribute = import_path.partition(":")
         command = getattr(import_and_freeze(module), attribute)

@@ -19,15 +19,15 @@ from typing import Any, Final
 
 from ops.terminal.grid import (
     GAP,
-    aligned_lines,
+    align_row_lines,
     line_width,
     longest_word_width,
     print_header,
-    print_records,
+    print_rows_as_blocks,
     write_lines,
 )
-from ops.terminal.output import EMPTY_CELL, cell_text, count, print_table
-from ops.terminal.wrapping import echo, terminal_width, truncated, width_of, wrapped_cell
+from ops.terminal.output import EMPTY_CELL, cell_text, format_count, print_table
+from ops.terminal.wrapping import display_width, echo, terminal_width, truncate_to_width, wrap_cell
 
 OPTIONAL_WIDTH_MIN: Final = 20
 """An optional column is hidden rather than truncated to less than this width."""
@@ -42,18 +42,18 @@ class _Column:
         self.name = name
         self.cells = cells
         self.lines_max = CELL_LINES_MAX
-        self._widths = sorted(map(width_of, cells)) or [0]
-        self.width = max(width_of(name), self._widths[-1])
-        self.minimum_width = max(width_of(name), min(self.width, COLUMN_WIDTH_MIN))
+        self._cell_widths = sorted(map(display_width, cells)) or [0]
+        self.width = max(display_width(name), self._cell_widths[-1])
+        self.minimum_width = max(display_width(name), min(self.width, COLUMN_WIDTH_MIN))
 
     @cached_property
-    def _word_width(self) -> int:
+    def _longest_word_width(self) -> int:
         return longest_word_width(self.cells)
 
     def narrowing_cost(self) -> tuple[bool, int, int]:
         """Return a sort key that prefers to keep words whole, then to wrap few cells, then to narrow a wide column."""
-        splits_word = self.width <= self._word_width
-        wrapped_cells = len(self._widths) - bisect_left(self._widths, self.width)
+        splits_word = self.width <= self._longest_word_width
+        wrapped_cells = len(self._cell_widths) - bisect_left(self._cell_widths, self.width)
         return splits_word, wrapped_cells, -self.width
 
 
@@ -74,7 +74,7 @@ def print_listing(
         echo(", ".join(heading))
     truncated_rows = 0
     if line_width([column.minimum_width for column in visible_columns]) > width:
-        print_records(
+        print_rows_as_blocks(
             [column.name for column in visible_columns],
             list(zip(*(column.cells for column in visible_columns), strict=True)),
         )
@@ -129,7 +129,7 @@ def _print_lines(columns: Sequence[_Column], width: int) -> int:
         shrinkable = [column for column in columns if column.width > column.minimum_width]
         min(shrinkable, key=_Column.narrowing_cost).width -= 1
     widths = [column.width for column in columns]
-    print_header(aligned_lines([[column.name] for column in columns], widths), line_width(widths))
+    print_header(align_row_lines([[column.name] for column in columns], widths), line_width(widths))
     lines, truncated_rows = [], 0
     for row in zip(*(column.cells for column in columns), strict=True):
         wrapped_cells, is_truncated = [], False
@@ -138,25 +138,25 @@ def _print_lines(columns: Sequence[_Column], width: int) -> int:
             wrapped_cells.append(cell_lines)
             is_truncated |= not is_complete
         truncated_rows += is_truncated
-        lines += aligned_lines(wrapped_cells, widths)
+        lines += align_row_lines(wrapped_cells, widths)
     write_lines(lines)
     return truncated_rows
 
 
 def fit_cell(text: str, width: int, lines_max: int = CELL_LINES_MAX) -> tuple[list[str], bool]:
     """Wrap text into at most `lines_max` lines of `width` columns. Also return whether all of it fits."""
-    lines = wrapped_cell(text, width)
+    lines = wrap_cell(text, width)
     if len(lines) <= lines_max:
         return lines, True
     rest = text
     for line in lines[: lines_max - 1]:
         rest = rest.lstrip().removeprefix(line.lstrip())
-    return [*lines[: lines_max - 1], truncated(rest.lstrip(), width)], False
+    return [*lines[: lines_max - 1], truncate_to_width(rest.lstrip(), width)], False
 
 
 def _print_omissions(hidden: Sequence[str], truncated_rows: int) -> None:
     omissions = [f"not shown: {', '.join(hidden)}"] if hidden else []
     if truncated_rows:
-        omissions.append(f"{count(truncated_rows, 'row')} truncated")
+        omissions.append(f"{format_count(truncated_rows, 'row')} truncated")
     if omissions:
         echo(f"({'; '.join(omissions)}; pipe to `less -S` to see all)")

@@ -17,9 +17,9 @@ from es.name_validation import TEXT_CHARS_MAX, find_name_error, normalize_nfc
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
 from ops.config.directory import config_in_force
-from ops.config.sample_faculties import faculty_names
-from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit, ending
-from ops.terminal.time_zone import show_times_in
+from ops.config.sample_faculties import sample_faculty_names
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit, error_message_and_exit_code
+from ops.terminal.time_zone import set_display_zone
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -94,11 +94,11 @@ duration_option = click.option(
 def sheet_option(command: Command) -> Command:
     """Add `--sheet` and `--all-sheets`. The command receives both as `sheets`, in which `*` stands for the latter."""
 
-    def remember(context: click.Context, _: click.Parameter, is_set: bool) -> None:
+    def store_all_sheets_flag(context: click.Context, _: click.Parameter, is_set: bool) -> None:
         context.meta["aulario.all_sheets"] = ("*",) if is_set else ()
 
     all_sheets = click.option(
-        "--all-sheets", is_flag=True, is_eager=True, expose_value=False, callback=remember,
+        "--all-sheets", is_flag=True, is_eager=True, expose_value=False, callback=store_all_sheets_flag,
         help="Read all sheets that have the same columns.",
     )  # fmt: skip
     sheet = click.option(
@@ -112,13 +112,13 @@ def sheet_option(command: Command) -> Command:
 DATE = click.DateTime(["%Y-%m-%d"])
 
 
-def configuration(directory: Path, config_file: Path | None) -> ClusterConfig:
+def load_configuration(directory: Path, config_file: Path | None) -> ClusterConfig:
     """Load the configuration selected by `--config` or `--dir`, and display times in its zone. Raise ConfigError."""
     if config_file is not None:
-        config = load(config_file, os.environ, {}, names=faculty_names())
+        config = load(config_file, os.environ, {}, names=sample_faculty_names())
     else:
         config = config_in_force(directory.absolute())
-    show_times_in(config.time_zone)
+    set_display_zone(config.time_zone)
     return config
 
 
@@ -131,36 +131,36 @@ class ClusterOptions(NamedTuple):
     cached_configuration: Callable[[], ClusterConfig] | None = None
 
     @property
-    def where(self) -> str:
+    def cluster_flag(self) -> str:
         """The `--dir` or `--config` option that selects this cluster, quoted for a shell."""
-        return where_of(self.directory, self.config_file)
+        return format_cluster_flag(self.directory, self.config_file)
 
-    def configuration(self) -> ClusterConfig:
+    def load_configuration(self) -> ClusterConfig:
         """Load the cluster's configuration and display times in its zone. Raise ConfigError."""
         if self.cached_configuration is not None:
             return self.cached_configuration()
-        return configuration(self.directory, self.config_file)
+        return load_configuration(self.directory, self.config_file)
 
-    def loading_once(self) -> ClusterOptions:
+    def with_cached_configuration(self) -> ClusterOptions:
         """Return a copy that loads the configuration only once, for a command that does not change it."""
-        return self._replace(cached_configuration=cache(self.configuration))
+        return self._replace(cached_configuration=cache(self.load_configuration))
 
 
 def cluster_options(command: Command) -> Command:
     """Add `--dir` and `--config` to a command, which receives them as the parameter `cluster`."""
 
-    def run(
+    def call_with_cluster(
         *arguments: Any, directory: Path, config_file: Path | None, data_dir: Path | None = None, **options: Any
     ) -> Any:
         return command(*arguments, cluster=ClusterOptions(directory, config_file, data_dir), **options)
 
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_with_cluster, command)
     return directory_option(config_option(wrapper))  # type: ignore[no-any-return]
 
 
 def process_options(command: Command) -> Command:
     """Add the options of long-running processes: configuration, logging and the parent process to exit with."""
-    command = _restart_on_failure(command)
+    command = _exit_restartable_on_error(command)
     for option in reversed(
         (
             directory_option,
@@ -180,19 +180,19 @@ def process_options(command: Command) -> Command:
     return command
 
 
-def _restart_on_failure(command: Command) -> Command:
+def _exit_restartable_on_error(command: Command) -> Command:
     """Make a command exit with status 3 (UNREACHABLE) after a bug or system error, so that it is restarted.
 
     Status 1 (REFUSED) is reserved for failures that need an operator.
     """
 
-    def run(*arguments: Any, **options: Any) -> Any:
+    def call_and_map_errors(*arguments: Any, **options: Any) -> Any:
         try:
             return command(*arguments, **options)
         except (click.ClickException, click.Abort, click.exceptions.Exit):
             raise
         except Exception as error:
-            known_ending = ending(error)
+            known_ending = error_message_and_exit_code(error)
             if known_ending is None:
                 sys.excepthook(type(error), error, error.__traceback__)
                 raise click.exceptions.Exit(UNREACHABLE) from None
@@ -200,11 +200,11 @@ def _restart_on_failure(command: Command) -> Command:
                 raise CommandExit(known_ending[0], UNREACHABLE) from None
             raise
 
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_and_map_errors, command)
     return wrapper  # type: ignore[no-any-return]
 
 
-def where_of(directory: Path, config_file: Path | None) -> str:
+def format_cluster_flag(directory: Path, config_file: Path | None) -> str:
     """Return the `--dir` or `--config` option that selects a cluster, quoted for a shell."""
     return pasteable_option("--config", config_file) if config_file else pasteable_option("--dir", directory)
 
@@ -227,7 +227,7 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
     return " ".join(["aulario", verb, *quoted_arguments, *present_options])
 
 
-def commands_if_not_reached(cluster_option: str) -> tuple[str, ...]:
+def unreachable_cluster_advice(cluster_option: str) -> tuple[str, ...]:
     """Return the lines that suggest how to diagnose an unreachable cluster."""
     return (
         "Check that the processes are running and their keys are allowed (add a new key with aulario keys allow):",
@@ -236,7 +236,7 @@ def commands_if_not_reached(cluster_option: str) -> tuple[str, ...]:
     )
 
 
-def require_name(argument: str, text: str) -> None:
+def require_valid_name(argument: str, text: str) -> None:
     """Raise click.UsageError if `text` is not a valid name."""
     if fault := find_name_error(text):
         description = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} characters"

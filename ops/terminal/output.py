@@ -17,8 +17,8 @@ import click
 
 from es.name_validation import without_joiners
 from ops.terminal.abbreviations import short_hash
-from ops.terminal.grid import print_unlimited, print_wrapped
-from ops.terminal.time_zone import local
+from ops.terminal.grid import print_unwrapped_grid, print_wrapped_grid
+from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import echo, terminal_width
 
 if TYPE_CHECKING:
@@ -75,9 +75,12 @@ def print_rows(
 def _print_workbook(columns: Sequence[str], rows: Iterable[Mapping[str, Any]]) -> None:
     if sys.stdout.isatty():
         raise click.UsageError("cannot write a spreadsheet to a terminal; redirect it to a file: > rooms.xlsx")
-    from ops.terminal.workbook import workbook
+    from ops.terminal.workbook import build_workbook
 
-    click.echo(workbook(columns, ([_sheet_cell(row.get(column)) for column in columns] for row in rows)), nl=False)
+    click.echo(
+        build_workbook(columns, ([_spreadsheet_cell_value(row.get(column)) for column in columns] for row in rows)),
+        nl=False,
+    )
 
 
 def write_csv(file: TextIO, columns: Sequence[str], rows: Iterable[Sequence[Any]]) -> None:
@@ -87,13 +90,13 @@ def write_csv(file: TextIO, columns: Sequence[str], rows: Iterable[Sequence[Any]
     """
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(columns)
-    writer.writerows([csv_field(value) for value in row] for row in rows)
+    writer.writerows([escape_csv_field(value) for value in row] for row in rows)
 
 
-def csv_text(rows: Iterable[Sequence[Any]]) -> str:
+def format_csv(rows: Iterable[Sequence[Any]]) -> str:
     """Return rows as CSV text without a header, escaped as in `write_csv`."""
     text = StringIO()
-    csv.writer(text, lineterminator="\n").writerows([csv_field(value) for value in row] for row in rows)
+    csv.writer(text, lineterminator="\n").writerows([escape_csv_field(value) for value in row] for row in rows)
     return text.getvalue()
 
 
@@ -107,37 +110,37 @@ def print_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title
     cells = [list(map(cell_text, map(row.get, columns))) for row in rows]
     width = terminal_width()
     if width is None:
-        print_unlimited(columns, cells)
+        print_unwrapped_grid(columns, cells)
         return
-    print_wrapped(columns, cells, width)
+    print_wrapped_grid(columns, cells, width)
     if title is not None:
         click.echo()  # a titled table is one section of a longer output
 
 
-def printable(text: str) -> str:
+def printable_text(text: str) -> str:
     """Replace control characters with �, since they could move the cursor or reverse the text direction."""
     if text.isprintable() or without_joiners(text).isprintable():
         return text
     return "".join(char if char.isprintable() else "\N{REPLACEMENT CHARACTER}" for char in text)
 
 
-def count(number: int, noun: str, plural: str | None = None) -> str:
+def format_count(number: int, noun: str, plural: str | None = None) -> str:
     """Return a number and its noun: `1 event`, `2 events`. Pass `plural` for irregular nouns."""
     return f"{number} {noun if number == 1 else plural or f'{noun}s'}"
 
 
-def in_a_row(names: Iterable[str]) -> str:
+def join_names(names: Iterable[str]) -> str:
     """Join names with spaces, or with `; ` if any name contains a space."""
     names = tuple(names)
     return ("; " if " " in "".join(names) else " ").join(names)
 
 
-def time_text(ts_us: int) -> str:
+def format_timestamp(ts_us: int) -> str:
     """Format a log timestamp as local time, to the second."""
-    return local(ts_us).isoformat(" ")[: len("2026-08-03 14:30:00")]
+    return local_datetime(ts_us).isoformat(" ")[: len("2026-08-03 14:30:00")]
 
 
-def receipt_line(receipt: Receipt) -> str:
+def format_receipt(receipt: Receipt) -> str:
     """Format a receipt as one human-readable line."""
     copies = "1 copy" if receipt.copies == 1 else f"{receipt.copies} copies"
     return f"receipt      epoch {receipt.epoch}, seq {receipt.seq}, {copies}, hash {short_hash(receipt.hash)}"
@@ -148,41 +151,43 @@ def natural_sort_key(name: str) -> list[tuple[int, str]]:
     return [(int(word), "") if word.isdigit() else (0, word) for word in re.split("([0-9]+)", name)]
 
 
-def csv_field(value: object) -> str:
+def escape_csv_field(value: object) -> str:
     """Return a value as CSV text that a spreadsheet does not treat as a formula."""
     if value is None:
         return ""
-    text = printable(_text_of(value))
+    text = printable_text(_value_to_text(value))
     # Text that already looks escaped is escaped again, because the importer removes one apostrophe.
     is_formula = text.lstrip("'").lstrip().startswith(FORMULA_BEGINS)
     return f"'{text}" if is_formula and not isinstance(value, int | float) else text
 
 
-def _sheet_cell(value: Any) -> Any:
-    return value if value is None or isinstance(value, int | float | datetime) else printable(_text_of(value))
+def _spreadsheet_cell_value(value: Any) -> Any:
+    return (
+        value if value is None or isinstance(value, int | float | datetime) else printable_text(_value_to_text(value))
+    )
 
 
 def cell_text(value: object) -> str:
     """Return a value as the text of a table cell."""
     if type(value) is str and value.isprintable():
         return value
-    return EMPTY_CELL if value is None else printable(_text_of(value))
+    return EMPTY_CELL if value is None else printable_text(_value_to_text(value))
 
 
-def _text_of(value: object) -> str:
+def _value_to_text(value: object) -> str:
     if isinstance(value, str):
         return value
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
-        return in_a_row(value)
+        return join_names(value)
     return json_encoder()(value)
 
 
 def json_encoder() -> Callable[[object], str]:
     """Return a function that encodes a value as JSON, escaping non-ASCII characters unless stdout is UTF-8."""
-    return _encoder(sys.stdout.encoding)
+    return _json_encoder_for(sys.stdout.encoding)
 
 
 @cache
-def _encoder(encoding: str) -> Callable[[object], str]:
+def _json_encoder_for(encoding: str) -> Callable[[object], str]:
     is_utf8 = codecs.lookup(encoding).name == "utf-8"
     return json.JSONEncoder(ensure_ascii=not is_utf8, default=str, check_circular=False).encode

@@ -16,7 +16,7 @@ _ERASE_LINE: Final = "\r\x1b[K"
 
 
 @contextmanager
-def progress(label: str, clock: Callable[[], float] = time.monotonic) -> Iterator[Callable[[int, int], None]]:
+def progress_reporter(label: str, clock: Callable[[], float] = time.monotonic) -> Iterator[Callable[[int, int], None]]:
     """Yield a function to call with the amount done and the total. A short job prints nothing.
 
     On a terminal one line is redrawn, and erased at the end. Elsewhere a new line is written every few seconds.
@@ -25,7 +25,7 @@ def progress(label: str, clock: Callable[[], float] = time.monotonic) -> Iterato
     interval_s = TERMINAL_INTERVAL_S if is_terminal else FILE_INTERVAL_S
     started_s = shown_s = clock()
 
-    def report(done_count: int, total: int) -> None:
+    def report_progress(done_count: int, total: int) -> None:
         nonlocal shown_s
         if clock() - shown_s >= interval_s:
             shown_s = clock()
@@ -33,7 +33,7 @@ def progress(label: str, clock: Callable[[], float] = time.monotonic) -> Iterato
             click.echo(_ERASE_LINE + line if is_terminal else line, err=True, nl=not is_terminal)
 
     try:
-        yield report
+        yield report_progress
     finally:
         if is_terminal and shown_s > started_s:
             click.echo(_ERASE_LINE, err=True, nl=False)

@@ -11,24 +11,24 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from nodes.rooms.clients.interrupts import interruptible, only_while_waiting
+from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
 from ops.terminal.exit_codes import OK, UNREACHABLE, StdoutWriteFailed
 
 
 class _Stream(io.FileIO):
     """A raw stream that discards all writes after its first error, because the buffer above it would retry them."""
 
-    _failed = False
+    _has_failed = False
 
     def write(self, data: Any, /) -> int:
         """Write data and return the number of bytes written. Errors are passed to `_on_error`."""
-        if self._failed:
+        if self._has_failed:
             return len(data)
         try:
             while (written_bytes := super().write(data)) is None:
                 select.select([], [self], [])  # the descriptor is non-blocking
         except OSError as error:
-            self._failed = True
+            self._has_failed = True
             self._on_error(error)
             return len(data)
         return written_bytes
@@ -58,15 +58,15 @@ class _SignalSafeBuffer(io.BufferedWriter):
     """A buffer that defers interrupts, since one between a write and its bookkeeping would duplicate the output."""
 
     def write(self, data: Any, /) -> int:
-        with only_while_waiting():
+        with defer_interrupts():
             return super().write(data)
 
     def flush(self) -> None:
-        with only_while_waiting():
+        with defer_interrupts():
             super().flush()
 
 
-def ready_streams() -> None:
+def install_safe_streams() -> None:
     """Replace stdout and stderr with streams that escape unencodable characters and report failed writes to stdout.
 
     A closed standard descriptor is opened read-only on /dev/null; otherwise the next file opened would reuse it.
@@ -78,18 +78,20 @@ def ready_streams() -> None:
             os.set_inheritable(os.open(os.devnull, os.O_RDONLY), True)
     raw = _Stdout if os.isatty(1) or stat.S_ISREG(os.fstat(1).st_mode) else _AtomicStdout
     buffer = (io.BufferedWriter if os.isatty(1) else _SignalSafeBuffer)(raw(1, "wb", closefd=False))
-    sys.stdout = _text(buffer, sys.stdout, "backslashreplace")
-    sys.stderr = _text(io.BufferedWriter(_Stream(2, "wb", closefd=False)), sys.stderr, "backslashreplace")
+    sys.stdout = _wrap_as_text_stream(buffer, sys.stdout, "backslashreplace")
+    sys.stderr = _wrap_as_text_stream(
+        io.BufferedWriter(_Stream(2, "wb", closefd=False)), sys.stderr, "backslashreplace"
+    )
 
 
-def _text(stream: Any, original: Any, errors: str) -> io.TextIOWrapper:
+def _wrap_as_text_stream(stream: Any, original: Any, errors: str) -> io.TextIOWrapper:
     """Wrap `stream` for text with the settings of the original stream `original`, which is None if it was closed."""
     encoding = "utf-8" if original is None else original.encoding
     line_buffering = original is not None and original.line_buffering
     return io.TextIOWrapper(stream, encoding, errors, line_buffering=line_buffering)
 
 
-def rest(seconds: float) -> None:
+def sleep_while_stdout_open(seconds: float) -> None:
     """Flush stdout and sleep. Raise StdoutWriteFailed if the reader closes stdout in the meantime."""
     sys.stdout.flush()
     stdout = select.poll()
@@ -99,7 +101,7 @@ def rest(seconds: float) -> None:
 
 
 @contextmanager
-def telling(outcome: str, exit_code: int = OK) -> Iterator[None]:
+def report_outcome_if_stdout_fails(outcome: str, exit_code: int = OK) -> Iterator[None]:
     """Report a command's `outcome` on stderr if the enclosed block fails to write it to stdout.
 
     This includes a broken pipe. The command then exits with `exit_code`, or with UNREACHABLE if that is 0.

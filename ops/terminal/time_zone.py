@@ -16,20 +16,20 @@ from ops.terminal.wrapping import echo
 _configured: ZoneInfo | None = None
 
 
-def show_times_in(zone: str | None) -> None:
+def set_display_zone(zone: str | None) -> None:
     """Set the time zone in which this process displays times. None means this machine's zone."""
     global _configured
     _configured = None if zone is None else ZoneInfo(zone)
 
 
-def utc(ts_us: int) -> datetime:
+def utc_datetime(ts_us: int) -> datetime:
     """Convert a log timestamp (microseconds since the Unix epoch) to UTC."""
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC)
 
 
-def local(ts_us: int) -> datetime:
+def local_datetime(ts_us: int) -> datetime:
     """Convert a log timestamp to the display zone."""
-    return utc(ts_us).astimezone(_configured)
+    return utc_datetime(ts_us).astimezone(_configured)
 
 
 def now() -> datetime:
@@ -41,7 +41,7 @@ def today() -> date:
     return now().date()
 
 
-def with_zone(time: datetime) -> datetime:
+def assume_display_zone(time: datetime) -> datetime:
     """Interpret a naive time in the display zone. Return an aware time unchanged."""
     if time.tzinfo is not None:
         return time
@@ -52,7 +52,8 @@ def local_interval(day: date, start_minute: int, end_minute: int) -> tuple[datet
     """Return the start and end of a meeting in the display zone. The end is always later than the start."""
     midnight = datetime(day.year, day.month, day.day)  # noqa: DTZ001 - local time
     start, end = (
-        with_zone(midnight + timedelta(minutes=minute)).astimezone(UTC) for minute in (start_minute, end_minute)
+        assume_display_zone(midnight + timedelta(minutes=minute)).astimezone(UTC)
+        for minute in (start_minute, end_minute)
     )
     if end <= start:  # the start lies in the hour that is skipped when clocks go forward, and so is an hour later
         end = start + timedelta(minutes=end_minute - start_minute)

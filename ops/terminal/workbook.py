@@ -15,7 +15,7 @@ BUTTON_CHARS: Final = 4
 """The width of the filter button, which covers part of the column title."""
 
 
-def workbook(columns: Sequence[str], rows: Iterable[Sequence[str | int | float | datetime | None]]) -> bytes:
+def build_workbook(columns: Sequence[str], rows: Iterable[Sequence[str | int | float | datetime | None]]) -> bytes:
     """Return the rows as an XLSX file with one sheet.
 
     A date column's header shows the time zone through its number format, so programs still read the plain title.

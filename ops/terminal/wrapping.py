@@ -32,7 +32,7 @@ def terminal_width(*, err: bool = False) -> int | None:
     return DEFAULT_WIDTH
 
 
-def width_of(text: str) -> int:
+def display_width(text: str) -> int:
     """Return the number of terminal columns that text occupies. East Asian characters take two, and accents none."""
     if text.isascii():
         return len(text)
@@ -41,26 +41,26 @@ def width_of(text: str) -> int:
     return cell_len(text)
 
 
-def padded(text: str, width: int) -> str:
-    return text + " " * (width - width_of(text))
+def pad_to_width(text: str, width: int) -> str:
+    return text + " " * (width - display_width(text))
 
 
-def truncated(text: str, width: int) -> str:
+def truncate_to_width(text: str, width: int) -> str:
     """Shorten text to `width` columns, ending it with an ellipsis if anything was removed."""
-    if width_of(text) <= width:
+    if display_width(text) <= width:
         return text
     from rich.cells import set_cell_size
 
     return set_cell_size(text, width - 1).rstrip() + ELLIPSIS
 
 
-def wrapped_cell(text: str, width: int) -> list[str]:
+def wrap_cell(text: str, width: int) -> list[str]:
     """Wrap text between words. A word that is wider than `width` is split."""
-    if width_of(text) <= width:
+    if display_width(text) <= width:
         return [text]
     from rich.cells import chop_cells
 
-    return [piece for line in _fill(_WORD.findall(text), width, "") for piece in chop_cells(line, width)]
+    return [piece for line in _wrap_words(_WORD.findall(text), width, "") for piece in chop_cells(line, width)]
 
 
 def echo(text: str, *, err: bool = False) -> None:
@@ -70,23 +70,23 @@ def echo(text: str, *, err: bool = False) -> None:
     """
     width = terminal_width(err=err)
     if width is not None:
-        text = "\n".join(_wrapped_line(line, width) for line in text.split("\n"))
+        text = "\n".join(_wrap_line(line, width) for line in text.split("\n"))
     click.echo(text, err=err)
 
 
-def _wrapped_line(line: str, width: int) -> str:
-    if width_of(line) <= width:
+def _wrap_line(line: str, width: int) -> str:
+    if display_width(line) <= width:
         return line
     label = _LABEL.match(line)
     assert label is not None, "the pattern matches the empty string"
-    indent = " " * width_of(label[0])
-    return "\n".join(_fill(_WORD_OR_COMMAND.findall(line), width, indent))
+    indent = " " * display_width(label[0])
+    return "\n".join(_wrap_words(_WORD_OR_COMMAND.findall(line), width, indent))
 
 
-def _fill(words: list[str], width: int, indent: str) -> list[str]:
+def _wrap_words(words: list[str], width: int, indent: str) -> list[str]:
     lines = [""]
     for word in words:
-        if lines[-1].strip() and width_of(lines[-1] + word.rstrip()) > width:
+        if lines[-1].strip() and display_width(lines[-1] + word.rstrip()) > width:
             lines.append(indent)
         lines[-1] += word
     return [line.rstrip() for line in lines]

@@ -15,7 +15,7 @@ def person_in_words(history: RequestHistory, seq: int, translate: Translations) 
     return translate(f"people.via.{attribution.via}", name=attribution.name)
 
 
-def who_in_words(history: RequestHistory, seq: int, actor: str, translate: Translations) -> str:
+def actor_in_words(history: RequestHistory, seq: int, actor: str, translate: Translations) -> str:
     """Return who caused an event and in which role, such as `Olga Núñez · Operator (local)`."""
     person, role = person_in_words(history, seq, translate), role_in_words(history, actor, translate)
     attribution = history.attribution(seq)

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import chain, groupby
 
-from ops.text.dates import date_in_words, range_in_words
-from ops.text.meeting_times import hours_in_words, listed, times_in_words
+from ops.text.dates import date_in_words, date_range_in_words
+from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, sorted_hours
@@ -18,7 +18,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, parse_date
 
 
-def enrollment_in_words(
+def enrollment_changes_in_words(
     old_requirements: Requirements, new_requirements: Requirements, translate: Translations
 ) -> Iterator[str]:
     """Yield a phrase for each range of dates in which the enrollment differs."""
@@ -43,10 +43,10 @@ def enrollment_in_words(
         elif first == date.min:
             yield translate("effects.until", change=text, day=date_in_words(last, translate))
         else:
-            yield f"{text}, {range_in_words(first, last, translate)}"
+            yield f"{text}, {date_range_in_words(first, last, translate)}"
 
 
-def details_in_words(
+def detail_changes_in_words(
     old_requirements: Requirements, new_requirements: Requirements, translate: Translations
 ) -> Iterator[str]:
     """Yield a phrase for a new name, for new features, and for each detail that was set or removed."""
@@ -54,7 +54,7 @@ def details_in_words(
         name = new_requirements.name
         yield translate("effects.renamed", name=name) if name else translate("effects.name_removed")
     if new_requirements.needs != old_requirements.needs:
-        needs = listed(new_requirements.needs, translate)
+        needs = join_with_and(new_requirements.needs, translate)
         yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
     old_details, details = dict(old_requirements.details), dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
@@ -65,7 +65,7 @@ def details_in_words(
             yield translate("effects.detail_set", name=label, text=details[name])
 
 
-def times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[str]:
+def describe_times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[str]:
     """Describe meetings with one phrase for each time of day: `Mon Wed 8:00–10:00, October 12 to 21 (4 meetings)`."""
     if dated_times.calendar is None:
         return [hours_in_words(period.times, translate) for period in dated_times.periods]
@@ -76,14 +76,14 @@ def times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[s
     return [
         _pattern_in_words(group, *times, all_meetings, translate)
         for times, days in by_time.items()
-        for group in _concurrent_weekdays(days, dated_times.calendar)
+        for group in _group_weekdays_by_date_range(days, dated_times.calendar)
     ]
 
 
-def _concurrent_weekdays(days: Sequence[date], calendar: TermCalendar) -> list[list[date]]:
+def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) -> list[list[date]]:
     """Group sorted dates by weekday, and join the weekdays that begin and end together."""
 
-    def covers(own_days: Sequence[date], first: date, last: date) -> bool:
+    def covers_date_range(own_days: Sequence[date], first: date, last: date) -> bool:
         before, after = own_days[0] - timedelta(weeks=1), own_days[-1] + timedelta(weeks=1)
         while before >= first and calendar.break_on(before):
             before -= timedelta(weeks=1)
@@ -99,7 +99,7 @@ def _concurrent_weekdays(days: Sequence[date], calendar: TermCalendar) -> list[l
         for group in groups:
             joined = [*group, own_days]
             first, last = min(member[0] for member in joined), max(member[-1] for member in joined)
-            if all(covers(member, first, last) for member in joined):
+            if all(covers_date_range(member, first, last) for member in joined):
                 group.append(own_days)
                 break
         else:
@@ -111,7 +111,7 @@ def _pattern_in_words(
     days: Sequence[date], start: int, end: int, all_meetings: Iterable[Occurrence], translate: Translations
 ) -> str:
     if len(days) == 1:
-        return f"{date_in_words(days[0], translate)}, {times_in_words(start, end)}"
+        return f"{date_in_words(days[0], translate)}, {time_range_in_words(start, end)}"
     weekdays, selected_days = {day.weekday() for day in days}, set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
     hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
@@ -119,7 +119,7 @@ def _pattern_in_words(
     candidates = {day for day, *times in all_meetings if day.weekday() in weekdays and times == [start, end]}
     runs = [list(run) for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)
             if is_selected]  # fmt: skip
-    ranges = listed([range_in_words(run[0], run[-1], translate) for run in runs], translate)
+    ranges = join_with_and([date_range_in_words(run[0], run[-1], translate) for run in runs], translate)
     return translate("effects.pattern", hours=hours_in_words(hours, translate), dates=ranges, count=len(days))
 
 
@@ -132,5 +132,7 @@ def changed_meetings_in_words(
     for key, dated_times in (("placements.removed", old), ("placements.added", new)):
         yield from (
             translate(key, times=times)
-            for times in times_by_pattern(dated_times._replace(stored=dated_times.times - common_times), translate)
+            for times in describe_times_by_pattern(
+                dated_times._replace(stored=dated_times.times - common_times), translate
+            )
         )

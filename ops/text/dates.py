@@ -8,7 +8,7 @@ from datetime import date
 from itertools import chain, groupby
 from typing import Final
 
-from ops.text.meeting_times import hours_in_words, listed, times_in_words, weeks_in_words
+from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import (
@@ -17,17 +17,17 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     Hours,
     Span,
-    in_weeks,
-    is_scheduled,
+    has_weeks_per_meeting,
     is_weekly,
+    restrict_to_weeks,
     sorted_hours,
     spans_of,
     weeks_in,
     without_weeks,
 )
 from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
-from projections.rooms.domain.requested_dates import within
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, occupied
+from projections.rooms.domain.requested_dates import spans_overlapping
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, times_within_term
 
 _RANGES_MAX: Final = 3
 """Above this many date ranges, a weekly pattern such as "Mon 8:00–10:00" is easier to read."""
@@ -41,10 +41,10 @@ def date_in_words(day: date, translate: Translations, *, weekday: bool = False) 
 
 def meeting_in_words(meeting: Occurrence, translate: Translations) -> str:
     """Format a meeting: `Tuesday, October 13, 10:00–11:30`."""
-    return f"{date_in_words(meeting.day, translate, weekday=True)}, {times_in_words(meeting.start, meeting.end)}"
+    return f"{date_in_words(meeting.day, translate, weekday=True)}, {time_range_in_words(meeting.start, meeting.end)}"
 
 
-def range_in_words(first: date, last: date, translate: Translations) -> str:
+def date_range_in_words(first: date, last: date, translate: Translations) -> str:
     """Format an inclusive range: `October 12`, `October 12 to 23` or `October 12 to November 3`."""
     if first == last:
         return date_in_words(first, translate)
@@ -58,14 +58,14 @@ def dates_in_words(dated_times: DatedTimes, translate: Translations) -> str:
 
     Examples: `October 12 to 21`; `Mon 12:00–13:00, August 31 to December 14`; without dates, `Mon 12:00–13:00`.
     """
-    if dated_times.is_whole:
+    if dated_times.covers_all_times:
         return ""
     if dated_times.calendar is None:
         return "; ".join(_period_in_words(period, translate) for period in dated_times.periods)
-    return _describe(dated_times, dated_times.calendar, translate)[0]
+    return _describe_limited_times(dated_times, dated_times.calendar, translate)[0]
 
 
-def limits_in_words(dated_times: DatedTimes, translate: Translations) -> str:
+def date_limits_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Say on which dates the meetings in `weekly_hours(when)` take place, or return "" if that is every week.
 
     This includes the dates of a request that names its weeks, such as an exam. If the dates have gaps and fewer are
@@ -73,10 +73,10 @@ def limits_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """
     if dated_times.calendar is None:
         return dates_in_words(dated_times, translate)
-    if is_scheduled(dated_times.hours):
+    if has_weeks_per_meeting(dated_times.hours):
         return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=False)
-    dated_times = _within_all_weeks(
-        dated_times._replace(hours=in_weeks(weekly_hours(dated_times), weeks_in(dated_times.hours)))
+    dated_times = _as_part_of_all_weeks(
+        dated_times._replace(hours=restrict_to_weeks(weekly_hours(dated_times), weeks_in(dated_times.hours)))
     )
     missing_times = dated_times._replace(stored=Times.of(dated_times.hours) - dated_times.stored)
     if 0 < missing_times.times.slot_count < dated_times.times.slot_count and len(dated_times.date_ranges()) > 1:
@@ -91,19 +91,19 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """
     if dated_times.calendar is None or not dated_times.hours:
         return dates_in_words(dated_times, translate) or hours_in_words(dated_times.hours, translate)
-    if is_scheduled(dated_times.hours):
+    if has_weeks_per_meeting(dated_times.hours):
         return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=True)
-    weekly = _within_all_weeks(dated_times)
-    if weekly.is_whole:
+    weekly = _as_part_of_all_weeks(dated_times)
+    if weekly.covers_all_times:
         return hours_in_words(weekly_hours(dated_times), translate)
     occurrences = weekly.occurrences()
     if len({occurrence.day for occurrence in occurrences}) == 1:
         return _pattern_in_words(occurrences, (), translate)
-    text, has_hours = _describe(weekly, dated_times.calendar, translate)
+    text, has_hours = _describe_limited_times(weekly, dated_times.calendar, translate)
     return text if has_hours else f"{hours_in_words(weekly_hours(dated_times), translate)}, {text}"
 
 
-def requested_in_words(hours: Hours, calendar: TermCalendar | None, translate: Translations) -> str:
+def requested_times_in_words(hours: Hours, calendar: TermCalendar | None, translate: Translations) -> str:
     """Format a request's times (`Requirements.times`) like `meetings_in_words`."""
     return meetings_in_words(DatedTimes(Times.of(hours), hours, calendar), translate)
 
@@ -111,7 +111,7 @@ def requested_in_words(hours: Hours, calendar: TermCalendar | None, translate: T
 def weekly_hours(dated_times: DatedTimes) -> Hours:
     """Return those of a request's weekly meetings that `dated_times` includes in any week."""
     times = dated_times.times or dated_times.stored
-    return sorted_hours((start, end) for start, end, _ in within(spans_of(dated_times.hours), times))
+    return sorted_hours((start, end) for start, end, _ in spans_overlapping(spans_of(dated_times.hours), times))
 
 
 def _schedule_in_words(
@@ -124,30 +124,35 @@ def _schedule_in_words(
     if without_weeks(dated_times.hours) == WHOLE_DAYS:
         return dates_in_words(DatedTimes(times, (), calendar), translate)
     for span in spans_of(dated_times.hours):
-        (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(within([span], times))
+        (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(spans_overlapping([span], times))
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
         days_by_time[start, end].append(day)
     single_dates_text = "; ".join(
-        f"{listed([date_in_words(day, translate) for day in days], translate)}, {times_in_words(*time)}"
+        f"{join_with_and([date_in_words(day, translate) for day in days], translate)}, {time_range_in_words(*time)}"
         for time, days in days_by_time.items()
     )
     if not weekly_spans:
         return single_dates_text
-    weekly = _weekly_in_words(weekly_spans, is_weekly(dated_times.hours), calendar, translate, with_hours=with_hours)
+    weekly = _weekly_dates_in_words(
+        weekly_spans, is_weekly(dated_times.hours), calendar, translate, with_hours=with_hours
+    )
     return "; ".join(filter(None, (weekly, single_dates_text and translate("dates.also", dates=single_dates_text))))
 
 
-def _weekly_in_words(
+def _weekly_dates_in_words(
     spans: Sequence[Span], skips_breaks: bool, calendar: TermCalendar, translate: Translations, *, with_hours: bool
 ) -> str:
     """Describe the dates of weekly meetings by their ranges or gaps, or each pattern if they differ by date."""
 
-    def dated(selected_spans: Iterable[Span]) -> list[Occurrence]:
-        meetings = (occupied(calendar, Times((span,)), skips_breaks) for span in selected_spans)
+    def occurrences_of_spans(selected_spans: Iterable[Span]) -> list[Occurrence]:
+        meetings = (times_within_term(calendar, Times((span,)), skips_breaks) for span in selected_spans)
         return sorted(chain.from_iterable(map(calendar.occurrences, meetings)))
 
-    occurrences, possible = dated(spans), dated((start, end, ALL_WEEKS) for start, end, _ in spans)
+    occurrences, possible = (
+        occurrences_of_spans(spans),
+        occurrences_of_spans((start, end, ALL_WEEKS) for start, end, _ in spans),
+    )
     days, patterns = {occurrence.day for occurrence in occurrences}, _weekly_patterns(occurrences, calendar)
     ranges: dict[bool, list[tuple[date, date]]] = {True: [], False: []}
     for has_meeting, run in groupby(dict.fromkeys(occurrence.day for occurrence in possible), key=days.__contains__):
@@ -164,14 +169,16 @@ def _weekly_in_words(
     return ", ".join(filter(None, (hours, dates)))
 
 
-def _within_all_weeks(dated_times: DatedTimes) -> DatedTimes:
+def _as_part_of_all_weeks(dated_times: DatedTimes) -> DatedTimes:
     """Treat a request that names its weeks as a limited part of the same meetings in every week."""
     if dated_times.calendar is None or not weeks_in(dated_times.hours):
         return dated_times
-    return dated_times._replace(hours=in_weeks(without_weeks(dated_times.hours), ALL_WEEKS))
+    return dated_times._replace(hours=restrict_to_weeks(without_weeks(dated_times.hours), ALL_WEEKS))
 
 
-def _describe(dated_times: DatedTimes, calendar: TermCalendar, translate: Translations) -> tuple[str, bool]:
+def _describe_limited_times(
+    dated_times: DatedTimes, calendar: TermCalendar, translate: Translations
+) -> tuple[str, bool]:
     """Describe limited times as date ranges or as weekly patterns, and return whether the text includes hours."""
     occurrences = dated_times.occurrences()
     if not occurrences:
@@ -197,7 +204,7 @@ def _weekdays(occurrences: Iterable[Occurrence]) -> set[int]:
 
 
 def _ranges_in_words(ranges: Sequence[tuple[date, date]], translate: Translations) -> str:
-    return listed([range_in_words(first, last, translate) for first, last in ranges], translate)
+    return join_with_and([date_range_in_words(first, last, translate) for first, last in ranges], translate)
 
 
 def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) -> list[list[Occurrence]]:
@@ -216,8 +223,8 @@ def _pattern_in_words(
 ) -> str:
     days, weekdays = {occurrence.day for occurrence in pattern}, _weekdays(pattern)
     if len(days) == 1:
-        times = [times_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
-        return f"{date_in_words(min(days), translate)}, {listed(times, translate)}"
+        times = [time_range_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
+        return f"{date_in_words(min(days), translate)}, {join_with_and(times, translate)}"
     possible = sorted({occurrence.day for occurrence in all_occurrences if occurrence.day.weekday() in weekdays})
     runs = [list(run) for is_own, run in groupby(possible, key=days.__contains__) if is_own]
     slots = {

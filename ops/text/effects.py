@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ops.text.amendments import details_in_words, enrollment_in_words, times_by_pattern
+from ops.text.amendments import describe_times_by_pattern, detail_changes_in_words, enrollment_changes_in_words
 from ops.text.dates import dates_in_words
-from ops.text.placements import with_dates
-from ops.text.room_ranges import shortened
+from ops.text.placements import append_date_limits
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
@@ -21,16 +21,18 @@ def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator
     yield from (move_in_words(move, translate) for move in effect.moved if move.to)
     lost_rooms = [move for move in effect.moved if not move.to]
     if effect.unplaced is not None:
-        yield with_dates(translate("effects.no_room"), effect.unplaced, translate)
+        yield append_date_limits(translate("effects.no_room"), effect.unplaced, translate)
         lost_rooms = [move for move in lost_rooms if move.when.times - effect.unplaced.times]
     elif not (effect.moved or effect.added or effect.removed):
         yield translate("effects.stays")
-    yield from (with_dates(translate("effects.leaves", room=move.room), move.when, translate) for move in lost_rooms)
+    yield from (
+        append_date_limits(translate("effects.leaves", room=move.room), move.when, translate) for move in lost_rooms
+    )
     if effect.over_capacity:
-        yield translate("effects.too_small", rooms=shortened(effect.over_capacity))
+        yield translate("effects.too_small", rooms=abbreviate_room_ids(effect.over_capacity))
 
 
-def sentences_of(effect: BookingEffect, translate: Translations) -> list[str]:
+def effect_sentences(effect: BookingEffect, translate: Translations) -> list[str]:
     """Return `effects_in_words` as sentences."""
     phrases = list(effects_in_words(effect, translate))
     phrases = [phrase for phrase in phrases if phrase != translate("effects.stays")] or phrases
@@ -40,8 +42,8 @@ def sentences_of(effect: BookingEffect, translate: Translations) -> list[str]:
 
 def schedule_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
     """Yield the phrases for changed values, and for the meetings that are removed or added."""
-    yield from enrollment_in_words(effect.old_requirements, effect.requirements, translate)
-    yield from details_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from enrollment_changes_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from detail_changes_in_words(effect.old_requirements, effect.requirements, translate)
     yield from meeting_changes_in_words(effect, translate)
 
 
@@ -54,7 +56,7 @@ def meeting_changes_in_words(effect: BookingEffect, translate: Translations) -> 
 
 def move_in_words(move: RoomChange, translate: Translations) -> str:
     """Describe a move into a room: `PLB 102 instead of PLB 218, October 12 to 23`."""
-    return with_dates(
+    return append_date_limits(
         translate("effects.instead", to=move.to, room=move.room) if move.room else f"{move.to}", move.when, translate
     )
 
@@ -65,20 +67,26 @@ def _meetings_in_words(change: str, meetings: Iterable[Meetings], translate: Tra
         rooms_by_times[dated_times] += [room] if room else []
     for dated_times, rooms in rooms_by_times.items():
         if not dated_times.hours:
-            text = translate(f"effects.{change}_all_week", rooms=shortened(rooms) or translate("effects.no_room"))
-            yield with_dates(text, dated_times, translate)
+            text = translate(
+                f"effects.{change}_all_week", rooms=abbreviate_room_ids(rooms) or translate("effects.no_room")
+            )
+            yield append_date_limits(text, dated_times, translate)
             continue
-        place = translate("effects.in_rooms", rooms=shortened(rooms)) if rooms else translate("effects.without_room")
+        place = (
+            translate("effects.in_rooms", rooms=abbreviate_room_ids(rooms))
+            if rooms
+            else translate("effects.without_room")
+        )
         yield from (
             translate(f"effects.{change}", place=place, times=times)
-            for times in times_by_pattern(dated_times, translate)
+            for times in describe_times_by_pattern(dated_times, translate)
         )
 
 
-def summary_of(dated_times: DatedTimes, translate: Translations) -> str:
+def summarize_meetings(dated_times: DatedTimes, translate: Translations) -> str:
     """Describe added or removed meetings on one line."""
     return (
-        "; ".join(times_by_pattern(dated_times, translate))
+        "; ".join(describe_times_by_pattern(dated_times, translate))
         if dated_times.hours
         else dates_in_words(dated_times, translate)
     )

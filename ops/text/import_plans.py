@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ops.text.dates import date_in_words, requested_in_words
-from ops.text.meeting_times import days_in_words, listed
+from ops.text.dates import date_in_words, requested_times_in_words
+from ops.text.meeting_times import hours_with_full_day_names, join_with_and
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
@@ -33,9 +33,9 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say how many of the list's sections get a room."""
     total = len(preview.rows)
-    if preview.assigned == total:
+    if preview.assigned_count == total:
         return translate("plan.all_assigned", count=total)
-    return translate("plan.assigned", count=preview.assigned, total=total)
+    return translate("plan.assigned", count=preview.assigned_count, total=total)
 
 
 def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:
@@ -48,7 +48,7 @@ def unrelated_list_warning(preview: ListPreview, term: str, translate: Translati
     missing = len(preview.missing)
     total = paired + missing
     matches_little = missing >= max(_MISSING_MIN, total / 4) and unchanged <= total / 10
-    is_excerpt = paired == len(preview.rows) and not preview.withdrawn  # such as a few corrected rows
+    is_excerpt = paired == len(preview.rows) and not preview.withdrawn_bookings  # such as a few corrected rows
     if not matches_little or is_excerpt:
         return ""
     return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
@@ -65,7 +65,7 @@ def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     )
 
 
-def quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
+def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
     """Yield sentences on how good the plan is: whether it is optimal, and how it compares with file order."""
     plan = preview.plan
     if plan is None:
@@ -76,12 +76,12 @@ def quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[
         return  # it only tried earlier denials again
     if preview.moves_refused is not None:
         yield translate("plan.moves_refused", reason=preview.moves_refused)
-    if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned:
+    if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned_count:
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
     if plan.unassigned:
         yield from _optimality_in_words(preview, plan, translate)
-    if plan.assigned > plan.assigned_in_order and not preview.first:
-        yield translate("plan.gain", count=plan.assigned - plan.assigned_in_order)
+    if plan.assigned_count > plan.assigned_in_order and not preview.first:
+        yield translate("plan.gain", count=plan.assigned_count - plan.assigned_in_order)
     if plan.timed_out and not plan.is_optimal:
         yield translate("plan.timed_out")
 
@@ -93,10 +93,10 @@ def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translatio
     if not plan.is_optimal:
         # The bound holds only under the same rules as the plan.
         key = "plan.bound" if preview.options.ignore_order else "plan.bound_in_order"
-        yield translate(key, count=preview.assigned + plan.upper_bound - plan.assigned)
+        yield translate(key, count=preview.assigned_count + plan.upper_bound - plan.assigned_count)
         if preview.may_move and not preview.options.move:
             yield translate("plan.unmoved")
-    elif plan.assigned_ignoring_order > plan.assigned:
+    elif plan.assigned_ignoring_order > plan.assigned_count:
         yield translate("plan.optimal_in_order")
     elif preview.may_move and not preview.options.move:
         yield translate("plan.optimal_unmoved")
@@ -104,14 +104,14 @@ def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translatio
         yield translate("plan.optimal")
 
 
-def gain_of_ignoring_order(preview: ListPreview) -> int:
+def sections_gained_by_ignoring_order(preview: ListPreview) -> int:
     """Return how many more sections would get a room if row order were ignored."""
-    return preview.plan.assigned_ignoring_order - preview.plan.assigned if preview.plan else 0
+    return preview.plan.assigned_ignoring_order - preview.plan.assigned_count if preview.plan else 0
 
 
 def could_moves_help(preview: ListPreview) -> bool:
     """Return whether a section lacks a room although it fits one, and existing allocations could be moved."""
-    causes = {shortage.cause for shortage in preview.unassigned.values()} - {Cause.NO_SUITABLE_ROOM}
+    causes = {shortage.cause for shortage in preview.unassigned_reasons.values()} - {Cause.NO_SUITABLE_ROOM}
     return preview.may_move and not preview.options.move and bool(causes)
 
 
@@ -120,10 +120,10 @@ def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterat
     for slot in preview.plan.full_slots if preview.plan else ():
         rooms = translate("plan.rooms", count=len(slot.rooms))
         if needs := [*([translate("plan.seats", count=slot.seats)] if slot.seats else ()), *slot.needs]:
-            rooms = translate("plan.rooms_with", rooms=rooms, needs=listed(needs, translate))
-        times_text, count = days_in_words(slot.hours, translate), len(slot.sections) + slot.allocated
+            rooms = translate("plan.rooms_with", rooms=rooms, needs=join_with_and(needs, translate))
+        times_text, count = hours_with_full_day_names(slot.hours, translate), len(slot.sections) + slot.allocated
         if preview.calendar is not None and weeks_in(slot.hours).bit_count() == 1:
-            times_text = requested_in_words(slot.hours, preview.calendar, translate)
+            times_text = requested_times_in_words(slot.hours, preview.calendar, translate)
         sentence = translate("plan.full_slot", when=times_text[:1].upper() + times_text[1:], count=count, rooms=rooms)
         if slot.allocated:
             sentence += " " + translate("plan.allocated", count=slot.allocated)
@@ -135,6 +135,6 @@ def other_times_in_words(
 ) -> Sequence[str]:
     """Describe the other times at which a room is free for an unassigned section."""
     return [
-        f"{requested_in_words(hours, calendar, translate)} ({room})"
+        f"{requested_times_in_words(hours, calendar, translate)} ({room})"
         for hours, room in (shortage.other_times if shortage else ())
     ]

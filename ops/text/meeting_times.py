@@ -14,12 +14,12 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     Hours,
     Weeks,
-    by_times,
-    in_weeks,
-    is_scheduled,
+    has_weeks_per_meeting,
+    restrict_to_weeks,
     sorted_hours,
     spans_of,
     week_texts,
+    weekdays_by_time,
     weeks_in,
 )
 
@@ -33,26 +33,32 @@ def hours_in_words(hours: Hours, translate: Translations) -> str:
     The weeks are appended unless the meetings take place in every week.
     """
     names = translate.table("short_days")
-    return _in_words(hours, translate, lambda days: " ".join(names[DAYS[day]] for day in days))
+    return _format_meeting_hours(hours, translate, lambda days: " ".join(names[DAYS[day]] for day in days))
 
 
-def days_in_words(hours: Hours, translate: Translations) -> str:
+def hours_with_full_day_names(hours: Hours, translate: Translations) -> str:
     """Format meeting times with full day names: `Monday and Wednesday 8:00–9:50, Friday 10:00–12:00`."""
     names = translate.table("days")
-    return _in_words(hours, translate, lambda days: listed([names[DAYS[day]] for day in days], translate))
+    return _format_meeting_hours(
+        hours, translate, lambda days: join_with_and([names[DAYS[day]] for day in days], translate)
+    )
 
 
-def when_in_words(hours: Hours, translate: Translations) -> str:
+def hours_as_phrase(hours: Hours, translate: Translations) -> str:
     """Format meeting times as the end of a sentence: `on Monday 8:00–9:50`, or `all week`."""
-    return translate("reason.at", hours=days_in_words(hours, translate)) if hours else translate("reason.all_week")
+    return (
+        translate("reason.at", hours=hours_with_full_day_names(hours, translate))
+        if hours
+        else translate("reason.all_week")
+    )
 
 
-def _in_words(hours: Hours, translate: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
-    if is_scheduled(hours):
-        return "; ".join(_in_words(pattern, translate, name_days) for pattern in _patterns(hours))
+def _format_meeting_hours(hours: Hours, translate: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
+    if has_weeks_per_meeting(hours):
+        return "; ".join(_format_meeting_hours(pattern, translate, name_days) for pattern in _group_by_weeks(hours))
     text = ", ".join(
-        f"{name_days(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
-        for (start, end), days in by_times(hours).items()
+        f"{name_days(days)} {time_range_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
+        for (start, end), days in weekdays_by_time(hours).items()
     )
     weeks = weeks_in(hours)
     if not weeks:
@@ -60,12 +66,12 @@ def _in_words(hours: Hours, translate: Translations, name_days: Callable[[Sequen
     return translate("reason.some_weeks", count=weeks.bit_count(), hours=text, weeks=weeks_in_words(weeks))
 
 
-def _patterns(hours: Hours) -> list[Hours]:
+def _group_by_weeks(hours: Hours) -> list[Hours]:
     """Group meetings that each have their own weeks by those weeks."""
     meetings_by_weeks = defaultdict[Weeks, list[tuple[int, int]]](list)
     for start, end, weeks in spans_of(hours):
         meetings_by_weeks[0 if weeks == ALL_WEEKS else weeks].append((start, end))
-    return [in_weeks(sorted_hours(meetings), weeks) for weeks, meetings in meetings_by_weeks.items()]
+    return [restrict_to_weeks(sorted_hours(meetings), weeks) for weeks, meetings in meetings_by_weeks.items()]
 
 
 def weeks_in_words(weeks: Weeks) -> str:
@@ -73,17 +79,17 @@ def weeks_in_words(weeks: Weeks) -> str:
     return ", ".join(week_texts(weeks)).replace(f"-{WEEKS_MAX}", "+").replace("-", _TO)
 
 
-def listed(names: Sequence[str], translate: Translations) -> str:
+def join_with_and(names: Sequence[str], translate: Translations) -> str:
     """Join names with commas, and a translated "and" before the last one."""
     return names[0] if len(names) == 1 else translate("reason.both", some=", ".join(names[:-1]), others=names[-1])
 
 
-def unbroken(text: str) -> str:
+def prevent_line_breaks(text: str) -> str:
     """Prevent line breaks within the time ranges in `text`, for narrow columns."""
     return text.replace(_TO, _JOINED)
 
 
-def times_in_words(start: int, end: int) -> str:
+def time_range_in_words(start: int, end: int) -> str:
     """Format a range given in minutes since midnight: `8:00–9:50`."""
     return _TO.join(f"{minutes // 60}:{minutes % 60:02d}" for minutes in (start, end))
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ops.text.amendments import changed_meetings_in_words, details_in_words, enrollment_in_words
-from ops.text.dates import dates_in_words, limits_in_words, meetings_in_words, requested_in_words
-from ops.text.room_ranges import shortened
+from ops.text.amendments import changed_meetings_in_words, detail_changes_in_words, enrollment_changes_in_words
+from ops.text.dates import date_limits_in_words, dates_in_words, meetings_in_words, requested_times_in_words
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.requirements import Requirements
@@ -19,7 +19,7 @@ from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove
 from projections.rooms.queries.room_uses import RoomUse
 
 
-def with_dates(text: str, dated_times: DatedTimes, translate: Translations) -> str:
+def append_date_limits(text: str, dated_times: DatedTimes, translate: Translations) -> str:
     """Append the dates to which something is limited, if any: `PLB 102, October 12 to 23`."""
     return ", ".join(filter(None, (text, dates_in_words(dated_times, translate))))
 
@@ -32,11 +32,11 @@ def placements_in_words(
         (placement for placement in placements if placement.when.times),
         key=lambda placement: placement.when.occurrences()[:1],
     )
-    phrases = [with_dates(room, dated_times, translate) for room, dated_times in used_placements]
+    phrases = [append_date_limits(room, dated_times, translate) for room, dated_times in used_placements]
     return (
         phrases
         if unplaced_dates is None
-        else [*phrases, with_dates(translate("placements.no_room"), unplaced_dates, translate)]
+        else [*phrases, append_date_limits(translate("placements.no_room"), unplaced_dates, translate)]
     )
 
 
@@ -44,10 +44,10 @@ def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
     """List the rooms of a split request with their dates, or else the dates to which it is limited, if any."""
     if schedule.is_split:
         return "; ".join(placements_in_words(schedule.placements, schedule.unplaced, translate))
-    return limits_in_words(schedule.when, translate)
+    return date_limits_in_words(schedule.when, translate)
 
 
-def booked_in_words(dated_times: DatedTimes, translate: Translations) -> str:
+def booked_times_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
     return meetings_in_words(dated_times, translate) or translate("reason.all_week")
 
@@ -55,7 +55,7 @@ def booked_in_words(dated_times: DatedTimes, translate: Translations) -> str:
 def move_in_words(move: DatedMove, translate: Translations) -> str:
     """Describe a move: `A-2 instead of A-1, October 12 to 21`."""
     key = "left" if move.to is None else "moved" if move.room else "placed"
-    return with_dates(translate(f"placements.{key}", room=move.room, to=move.to), move.when, translate)
+    return append_date_limits(translate(f"placements.{key}", room=move.room, to=move.to), move.when, translate)
 
 
 def amendments_in_words(
@@ -65,8 +65,8 @@ def amendments_in_words(
     translate: Translations,
 ) -> Iterator[str]:
     """Yield the phrases for a changed enrollment, changed details and changed meeting times."""
-    yield from enrollment_in_words(old_requirements, new_requirements, translate)
-    yield from details_in_words(old_requirements, new_requirements, translate)
+    yield from enrollment_changes_in_words(old_requirements, new_requirements, translate)
+    yield from detail_changes_in_words(old_requirements, new_requirements, translate)
     if old_requirements.times == new_requirements.times:
         return
     if (
@@ -78,7 +78,7 @@ def amendments_in_words(
         yield from changed_meetings_in_words(old_requirements.times, new_requirements.times, calendar, translate)
     else:
         old, new = (
-            requested_in_words(requirements.times, calendar, translate) or translate("reason.all_week")
+            requested_times_in_words(requirements.times, calendar, translate) or translate("reason.all_week")
             for requirements in (old_requirements, new_requirements)
         )
         yield translate("placements.rescheduled", old=old, new=new)
@@ -88,10 +88,10 @@ def room_use_in_words(
     history: RequestHistory, use: RoomUse, calendar: TermCalendar | None, translate: Translations
 ) -> str:
     """Describe what another term does with a room: `Algebra (spring), Mon 8:00–10:00, April 5 to 12`."""
-    dated_times = use.when(calendar)
+    dated_times = use.dated_times(calendar)
     if use.holder is None:
-        return with_dates(translate("shortfall.closed_in", term=use.term), dated_times, translate)
-    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(dated_times, translate)}"
+        return append_date_limits(translate("shortfall.closed_in", term=use.term), dated_times, translate)
+    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_times_in_words(dated_times, translate)}"
 
 
 def closure_in_words(closure: RoomClosure, translate: Translations) -> str:
@@ -108,7 +108,7 @@ def closures_in_words(closures: Iterable[RoomClosure], translate: Translations) 
         translate(
             "placements.rooms_closed",
             count=len(rooms),
-            rooms=shortened(rooms),
+            rooms=abbreviate_room_ids(rooms),
             when=closure_in_words(closure, translate),
         )
         for closure, rooms in groups.items()
@@ -124,9 +124,9 @@ def closure_updates_in_words(
     """
     groups = defaultdict[tuple[bool, DatedTimes], list[str]](list)
     for room, is_closing, dated_times in updates:
-        if with_whole_term or not dated_times.is_whole:
+        if with_whole_term or not dated_times.covers_all_times:
             groups[is_closing, dated_times].append(room)
     for (is_closing, dated_times), rooms in groups.items():
         key = "placements.rooms_closed" if is_closing else "placements.rooms_reopened"
         when = dates_in_words(dated_times, translate) or translate("placements.whole_term")
-        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=when)
+        yield translate(key, count=len(rooms), rooms=abbreviate_room_ids(rooms), when=when)

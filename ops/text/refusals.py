@@ -10,10 +10,10 @@ import re
 from contextlib import suppress
 from typing import Any, Final
 
-from ops.text.meeting_times import hours_in_words, listed
+from ops.text.meeting_times import hours_in_words, join_with_and
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
-from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
@@ -33,19 +33,19 @@ _LEGACY_PATTERNS: Final = {
 }
 
 
-def in_words(reason: str | None, translate: Translations) -> str:
+def translate_refusal(reason: str | None, translate: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
     if reason is None or translate.language == ENGLISH:
         return reason or ""
     if isinstance(reason, DetailedReason):
-        return _translate(reason.code, reason.values, translate)
+        return _translate_reason_code(reason.code, reason.values, translate)
     for code, pattern in _LEGACY_PATTERNS.items():
         if match := re.fullmatch(pattern, reason):
-            return _translate(code, _legacy_values(match), translate)
+            return _translate_reason_code(code, _parse_legacy_values(match), translate)
     return ""
 
 
-def _legacy_values(match: re.Match[str]) -> ReasonValues:
+def _parse_legacy_values(match: re.Match[str]) -> ReasonValues:
     """Extract a refusal's values from an older server's English text, in the form that a current server sends."""
     values: dict[str, Any] = match.groupdict()
     for name in values.keys() & {"hours", "weeks", "labels"}:
@@ -55,14 +55,16 @@ def _legacy_values(match: re.Match[str]) -> ReasonValues:
     return values
 
 
-def _translate(code: str, values: ReasonValues, translate: Translations) -> str:
+def _translate_reason_code(code: str, values: ReasonValues, translate: Translations) -> str:
     """Translate a refusal's reason code. Return "" if the code is unknown or its values are unusable."""
     match code, values:
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
             return translate("details.no_other", program=program, room=room)
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
             with suppress(ValueError):
-                times_text = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), translate)
+                times_text = hours_in_words(
+                    restrict_to_weeks(parse_meeting_times(hours), parse_week_ranges(weeks)), translate
+                )
                 return translate("details.no_other_then", program=program, room=room, when=times_text)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return translate("details.not_free", room=room, program=program)
@@ -86,7 +88,7 @@ def _translate(code: str, values: ReasonValues, translate: Translations) -> str:
         case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one}:
             return translate("details.corrections_shift", week_one=week_one)
         case ReasonCode.DATES_CONFLICT, {"room": room, "date": day, "time": time, "sections": [_, *_] as names}:
-            sections = listed(list(map(str, names)), translate)
+            sections = join_with_and(list(map(str, names)), translate)
             return translate(
                 "details.dates_conflict", count=len(names), room=room, date=day, time=time, sections=sections
             )

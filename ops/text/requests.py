@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.text.actors import person_in_words, role_in_words
-from ops.text.dates import requested_in_words
-from ops.text.meeting_times import days_in_words, listed, weeks_in_words, when_in_words
+from ops.text.dates import requested_times_in_words
+from ops.text.meeting_times import hours_as_phrase, hours_with_full_day_names, join_with_and, weeks_in_words
 from ops.text.placements import amendments_in_words, move_in_words
 from ops.text.reasons import translated_reason
-from ops.text.room_ranges import shortened
-from ops.text.translations import Translations, texts_of
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RequestHistory
@@ -24,30 +24,32 @@ HAD_MAX: Final = 3
 NAMED_ROOMS_MAX: Final = 2
 
 
-def in_words(
+def result_reason_in_words(
     reason: ResultExplanation, language: str, *, lists_rooms: bool = True, calendar: TermCalendar | None = None
 ) -> str:
     """Explain why a request got its result, in `language` (one of `ops.text.translations.LANGUAGES`).
 
     Pass `lists_rooms=False` if a table of the occupied rooms follows (`ops.text.shortfalls`).
     """
-    translate = texts_of(language)
+    translate = get_translations(language)
     free_counts = reason.free_classrooms, reason.free_labs if reason.asked_labs else 0
     fitting = "" if reason.fit is None else "_fitting"
-    rooms_left = rooms_in_words(translate, *free_counts, is_whole=bool(reason.asked_labs) and sum(free_counts) > 1)
+    rooms_left = room_counts_in_words(
+        translate, *free_counts, is_whole=bool(reason.asked_labs) and sum(free_counts) > 1
+    )
     rooms_left_text = translate(f"reason.left{fitting}", count=sum(free_counts), rooms=rooms_left)
-    requested_text = asked_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
+    requested_text = request_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
     sentences = [translate("reason.asked", rooms=requested_text)]
     if reason.code in (NOT_ENOUGH, FEWER):
         sentences.append(translate("reason.not_enough", left=rooms_left_text, count=reason.missing))
         if reason.shared:
             sentences.append(translate("reason.shared", count=reason.shared))
         if reason.taken and lists_rooms:
-            sentences.append(_taken_in_words(reason, translate))
+            sentences.append(_taken_rooms_in_words(reason, translate))
     else:
         sentences.append(translate("reason.enough" if reason.code == MOBILE else "reason.whole", left=rooms_left_text))
     if reason.code == FEWER:
-        granted_rooms_text = rooms_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
+        granted_rooms_text = room_counts_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
         sentences.append(translate("reason.fewer", rooms=granted_rooms_text))
     if reason.kept and reason.code != WHOLE:
         sentences.append(translate("reason.kept", count=reason.kept, faculties=", ".join(reason.kept_for)))
@@ -63,16 +65,18 @@ def in_words(
     return " ".join(sentences)
 
 
-def _taken_in_words(reason: ResultExplanation, translate: Translations) -> str:
+def _taken_rooms_in_words(reason: ResultExplanation, translate: Translations) -> str:
     """Describe the suitable rooms that were unavailable, and the requests that occupied them."""
     parts = []
     for rooms, occupants in reason.taken:
         occupant_names: list[str] = []
-        names = listed(rooms, translate)
+        names = join_with_and(rooms, translate)
         for blocker in occupants[:HAD_MAX]:
-            times_text = when_in_words(blocker.hours, translate)
+            times_text = hours_as_phrase(blocker.hours, translate)
             occupant_names.append(
-                translate("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=times_text)
+                translate(
+                    "reason.had_too" if occupant_names else "reason.had", program=blocker.display_label, when=times_text
+                )
             )
         if omitted_count := len(occupants[HAD_MAX:]):
             occupant_names.append(translate("reason.more", count=omitted_count))
@@ -86,7 +90,7 @@ def _taken_in_words(reason: ResultExplanation, translate: Translations) -> str:
     return translate("reason.taken", count=count, rooms="; ".join(parts))
 
 
-def asked_in_words(
+def request_in_words(
     translate: Translations,
     classrooms: int,
     labs: int,
@@ -95,30 +99,30 @@ def asked_in_words(
 ) -> str:
     """Describe a request as a phrase: its room counts, requirements, section and meeting times."""
     seats, needs, wishes, hours, group, weeks, *_ = requirements or ANY
-    requested_text = rooms_in_words(translate, classrooms, labs)
+    requested_text = room_counts_in_words(translate, classrooms, labs)
     if needed := [*([translate("reason.seats", count=seats)] if seats else ()), *needs]:
         requested_text = translate(
-            "reason.needs", count=classrooms + labs, rooms=requested_text, labels=listed(needed, translate)
+            "reason.needs", count=classrooms + labs, rooms=requested_text, labels=join_with_and(needed, translate)
         )
     if wishes:
         requested_text = translate("reason.wishes", rooms=requested_text, labels=", ".join(wishes))
     if group:
         requested_text = translate("reason.group", rooms=requested_text, group=group)
     if requirements and (requirements.schedule or (weeks and calendar)):
-        return f"{requested_text}, {requested_in_words(requirements.times, calendar, translate)}"
+        return f"{requested_text}, {requested_times_in_words(requirements.times, calendar, translate)}"
     if weeks:
-        days, count = days_in_words(hours, translate), weeks.bit_count()
+        days, count = hours_with_full_day_names(hours, translate), weeks.bit_count()
         return translate(
             "reason.hours_in_weeks", count=count, rooms=requested_text, hours=days, weeks=weeks_in_words(weeks)
         )
     return (
-        translate("reason.hours", rooms=requested_text, hours=days_in_words(hours, translate))
+        translate("reason.hours", rooms=requested_text, hours=hours_with_full_day_names(hours, translate))
         if hours
         else requested_text
     )
 
 
-def rooms_in_words(translate: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
+def room_counts_in_words(translate: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
     """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
     classrooms_text, labs_text = translate("reason.classrooms", count=classrooms), translate("reason.labs", count=labs)
     if not classrooms:
@@ -132,7 +136,7 @@ def rooms_in_words(translate: Translations, classrooms: int, labs: int, *, is_wh
 
 def named_rooms(rooms: Sequence[str], translate: Translations) -> str:
     """Name one or two rooms: `A-1 and A-2`. Return "" for more, which are better counted."""
-    return listed(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
+    return join_with_and(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
 
 
 class LifecycleStep(NamedTuple):
@@ -143,7 +147,7 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def steps(
+def describe_lifecycle_steps(
     history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations, *, for_registrar: bool = False
 ) -> Iterator[LifecycleStep]:
     """Yield the steps of a request's lifecycle in order.
@@ -156,47 +160,51 @@ def steps(
         history.terms[lifecycle.term].calendar_at(history.seq),
     )
 
-    def step(seq: int, sentence: str) -> LifecycleStep:
+    def build_step(seq: int, sentence: str) -> LifecycleStep:
         """Return a step whose sentence ends with the person who took it, if the log has one."""
         if person := person_in_words(history, seq, translate):
             sentence = translate("story.by", sentence=sentence.removesuffix("."), person=person)
         return LifecycleStep(seq, history.ts_us(seq), sentence)
 
-    def subject(seq: int, actor: str) -> str:
+    def describe_actor(seq: int, actor: str) -> str:
         return person_in_words(history, seq, translate) or role_in_words(history, actor, translate)
 
     requirements = revisions[0].before if revisions else lifecycle.fit
-    requested_text = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
+    requested_text = request_in_words(
+        translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar
+    )
     request_key = f"{section}.fewer" if lifecycle.partial else f"{section}.asked"
-    yield step(lifecycle.number, translate(request_key, rooms=requested_text))
+    yield build_step(lifecycle.number, translate(request_key, rooms=requested_text))
     if lifecycle.result == DENIED:
         yield LifecycleStep(*lifecycle.decided, translate("story.denied"))
-        dismissed_seq = history.dismissed.get(history.rows_until(lifecycle.number) - 1)
-        if dismissed_seq and (note := history.note(dismissed_seq)):
-            sentence = translate("story.dismissed", who=subject(dismissed_seq, note.actor))
+        dismissed_seq = history.dismissed.get(history.row_count_until(lifecycle.number) - 1)
+        if dismissed_seq and (note := history.event_summary(dismissed_seq)):
+            sentence = translate("story.dismissed", who=describe_actor(dismissed_seq, note.actor))
             yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
         return
     rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
     answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
     if for_registrar and lifecycle.answered is not None and answer == CONFIRMED:
-        booked_text = translate("request.steps.booked", count=len(rooms), rooms=shortened(rooms))
+        booked_text = translate("request.steps.booked", count=len(rooms), rooms=abbreviate_room_ids(rooms))
         yield LifecycleStep(*lifecycle.answered, booked_text)
     else:
         yield LifecycleStep(*lifecycle.decided, translate("story.proposed", count=len(rooms)))
         if lifecycle.answered is not None:
-            yield step(lifecycle.answered.seq, translate(f"story.{answer}"))
-    changes = [step(revision.seq, text) for revision in revisions for text in revision_in_words(revision, translate)]
-    for reinstatement in history.reinstatements.get(history.rows_until(lifecycle.number) - 1, ()):
+            yield build_step(lifecycle.answered.seq, translate(f"story.{answer}"))
+    changes = [
+        build_step(revision.seq, text) for revision in revisions for text in revision_in_words(revision, translate)
+    ]
+    for reinstatement in history.reinstatements.get(history.row_count_until(lifecycle.number) - 1, ()):
         for key, seq, (actor, reason) in (
             (f"{section}.released", reinstatement.released_seq, reinstatement.release),
             ("story.reinstated", reinstatement.seq, (reinstatement.actor, reinstatement.reason)),
         ):
-            sentence = translate(key, who=subject(seq, actor), why=f": {translated_reason(reason, translate)}")
+            sentence = translate(key, who=describe_actor(seq, actor), why=f": {translated_reason(reason, translate)}")
             changes.append(LifecycleStep(seq, history.ts_us(seq), sentence))
     yield from sorted(changes, key=lambda change: change.seq)
     if lifecycle.ended is not None:
-        actor_name = subject(lifecycle.ended.seq, lifecycle.ended.actor)
-        reason = reason_in_words(lifecycle.ended, translate)
+        actor_name = describe_actor(lifecycle.ended.seq, lifecycle.ended.actor)
+        reason = release_reason_in_words(lifecycle.ended, translate)
         reason_suffix = f": {reason}" if reason else "."
         is_term_end = lifecycle.ended.seq == history.terms[lifecycle.term].closed_seq
         end_key = "story.closed" if is_term_end else f"{section}.released"
@@ -207,22 +215,22 @@ def revision_in_words(revision: Revision, translate: Translations) -> Iterator[s
     """Yield a sentence with the reason for each amendment and move of a correction."""
     reason = translated_reason(revision.reason, translate)
     for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
-        yield _with_reason(phrase[:1].upper() + phrase[1:], reason)
-    yield from (move_with_reason(move, reason, translate) for move in revision.moves)
+        yield _append_reason(phrase[:1].upper() + phrase[1:], reason)
+    yield from (describe_move_with_reason(move, reason, translate) for move in revision.moves)
 
 
-def move_with_reason(move: DatedMove, reason: str, translate: Translations) -> str:
+def describe_move_with_reason(move: DatedMove, reason: str, translate: Translations) -> str:
     """Describe a move and its reason: `A-2 instead of A-1, October 12 to 21: painting`."""
-    if move.to is None and move.when.is_whole:
+    if move.to is None and move.when.covers_all_times:
         return translate("story.given_back", room=move.room, reason=reason)
     phrase = move_in_words(move, translate)
-    return _with_reason(phrase if move.room and move.to else phrase[:1].upper() + phrase[1:], reason)
+    return _append_reason(phrase if move.room and move.to else phrase[:1].upper() + phrase[1:], reason)
 
 
-def _with_reason(text: str, reason: str) -> str:
+def _append_reason(text: str, reason: str) -> str:
     return f"{text}: {reason}" if reason else text
 
 
-def reason_in_words(ending: EndEvent, translate: Translations) -> str:
+def release_reason_in_words(ending: EndEvent, translate: Translations) -> str:
     """Return why a request's rooms were released, or an empty string."""
     return translated_reason(ending.reason or "", translate)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from ops.terminal.output import in_a_row
+from ops.terminal.output import join_names
 from ops.terminal.wrapping import terminal_width
 
 RANGE_MIN: Final = 3
@@ -14,29 +14,29 @@ RANGE_MIN: Final = 3
 TO: Final = "\N{EN DASH}"
 
 
-def shortened(rooms: Sequence[str]) -> str | None:
+def abbreviate_room_ids(rooms: Sequence[str]) -> str | None:
     """Join room ids, abbreviating consecutively numbered rooms to a range. Return None if there are none."""
     if len(rooms) < 2:
         return rooms[0] if rooms else None
-    return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms)) or None
+    return join_names(rooms if len(rooms) < RANGE_MIN else _collapse_into_ranges(rooms)) or None
 
 
 def room_list(rooms: Sequence[str], *, err: bool = False) -> str:
     """Join room ids for stdout (with `err`, stderr): as ranges in a terminal, and in full for a pipe."""
-    return in_a_row(rooms) if terminal_width(err=err) is None else shortened(rooms) or ""
+    return join_names(rooms) if terminal_width(err=err) is None else abbreviate_room_ids(rooms) or ""
 
 
-def _ranges(rooms: Sequence[str]) -> Iterator[str]:
+def _collapse_into_ranges(rooms: Sequence[str]) -> Iterator[str]:
     run: list[str] = []
     for room in (*rooms, None):
-        if run and room != _next(run[-1]):
+        if run and room != _next_room_id(run[-1]):
             yield from run if len(run) < RANGE_MIN else (f"{run[0]}{TO}{run[-1]}",)
             run = []
         if room is not None:
             run.append(room)
 
 
-def _next(room: str) -> str:
+def _next_room_id(room: str) -> str:
     """Return a room id with its trailing number incremented, or unchanged if it does not end in a digit."""
     stem = room.rstrip("0123456789")
     digits = room[len(stem) :]

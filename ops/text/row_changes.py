@@ -7,11 +7,11 @@ from typing import Any, NamedTuple
 
 from nodes.imports.requests import CrossListing
 from nodes.rooms.wire.schema import Res
-from ops.text.dates import requested_in_words
+from ops.text.dates import requested_times_in_words
 from ops.text.effects import meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name
-from ops.text.refusals import ENGLISH, in_words
-from ops.text.requests import rooms_in_words
+from ops.text.refusals import ENGLISH, translate_refusal
+from ops.text.requests import room_counts_in_words
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import ANY
@@ -31,7 +31,7 @@ class ValueChange(NamedTuple):
     after: str
     is_conflict: bool
 
-    def fields(self) -> dict[str, Any]:
+    def to_json_fields(self) -> dict[str, Any]:
         """Return it as it appears in JSON."""
         return {"field": self.field, "before": self.before, "after": self.after, "conflict": self.is_conflict}
 
@@ -39,15 +39,15 @@ class ValueChange(NamedTuple):
 def change_in_words(change: FieldChange, calendar: TermCalendar | None, translate: Translations) -> ValueChange:
     field = change.field
 
-    def describe(value: Any) -> str:
+    def describe_value(value: Any) -> str:
         if field == TIMES:
-            return requested_in_words(value, calendar, translate)
+            return requested_times_in_words(value, calendar, translate)
         if field == ROOMS:
-            return rooms_in_words(translate, *value)
+            return room_counts_in_words(translate, *value)
         return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")
 
     label = translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
-    return ValueChange(field, label, describe(change.before), describe(change.after), change.is_conflict)
+    return ValueChange(field, label, describe_value(change.before), describe_value(change.after), change.is_conflict)
 
 
 def allocations_in_words(
@@ -55,7 +55,7 @@ def allocations_in_words(
 ) -> str:
     return "; ".join(
         f"{', '.join(allocation.rooms) or translate('plan.no_room')} "
-        f"{requested_in_words(allocation.hours, calendar, translate)}"
+        f"{requested_times_in_words(allocation.hours, calendar, translate)}"
         for allocation in allocations
     )
 
@@ -86,7 +86,7 @@ def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned 
     if result.status != DENIED:
         code = result.code if result.code in translate.table("imports.codes") else "other"
         fallback = translate(f"imports.codes.{code}", reason=result.reason or result.status)
-        return str(in_words(result.reason, translate)) or fallback
+        return str(translate_refusal(result.reason, translate)) or fallback
     if row.is_refused and row.original and any(change.field == NEEDS and change.after for change in row.changes):
         return translate("imports.reasons.no_features")
     if row.is_refused:

@@ -32,7 +32,7 @@ def _earlier_exceptions_in_words(old: Series, new: Series, translate: Translatio
     """Describe what became of each cancelled or moved meeting of the old series."""
     phrase = partial(_exception_in_words, translate=translate)
     meetings = set(new.meetings)
-    for original, successor in old.successors(new).items():
+    for original, successor in old.match_exceptions_to(new).items():
         actual = old.exceptions[original]
         is_unaffected = successor == original and (actual is None or actual in meetings)
         if is_unaffected or not old.meets_on((actual or original).day):

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ops.text.dates import dates_in_words, requested_in_words
-from ops.text.meeting_times import days_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.dates import dates_in_words, requested_times_in_words
+from ops.text.meeting_times import hours_with_full_day_names
+from ops.text.room_ranges import TO, abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -38,7 +38,7 @@ class BlockedRow(NamedTuple):
     blockers: Sequence[Blocker]
 
 
-def blocked_rows(
+def blocked_room_rows(
     history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], translate: Translations
 ) -> list[BlockedRow]:
     """Describe the rooms that a request could not get, with the dates and closures at the time of its decision."""
@@ -47,23 +47,23 @@ def blocked_rows(
     term, seq = history.terms[lifecycle.term], lifecycle.number
     calendar = term.calendar_at(seq)
     closures = {
-        term.catalog.ids[room]: (dates_in_words(use.when(calendar), translate), use.term)
+        term.catalog.ids[room]: (dates_in_words(use.dated_times(calendar), translate), use.term)
         for use in uses_in_other_terms(history, term, seq) if use.holder is None
-        for room in positions_in(use.rooms & ~term.closed_during(seq, lifecycle.hours))
+        for room in positions_in(use.rooms & ~term.closed_rooms_during(seq, lifecycle.hours))
     }  # fmt: skip
     for room, closure in limited_closures(history, lifecycle.term, seq).items():
         closures.setdefault(room, (dates_in_words(closure.when, translate), ""))
-    return [_blocked_row(group, translate, calendar, closures) for group in groups]
+    return [_blocked_room_row(group, translate, calendar, closures) for group in groups]
 
 
-def _blocked_row(
+def _blocked_room_row(
     group: BlockedRooms, translate: Translations, calendar: TermCalendar | None, closures: Mapping[str, tuple[str, str]]
 ) -> BlockedRow:
     """Describe a group of rooms and what blocked them. `closures` holds dates and, if it is another, the term."""
     blockers = [
         Blocker(
-            requested_in_words(blocker.hours, calendar, translate) or translate("reason.all_week"),
-            blocker.called,
+            requested_times_in_words(blocker.hours, calendar, translate) or translate("reason.all_week"),
+            blocker.display_label,
             blocker.request,
         )
         for blocker in group.by
@@ -79,12 +79,12 @@ def _blocked_row(
         for (times_text, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
     ]
     seats = TO.join(str(seats) for seats in sorted({min(group.seats), max(group.seats)})) if all(group.seats) else ""
-    return BlockedRow(shortened(group.rooms) or "", seats, blockers or closed)
+    return BlockedRow(abbreviate_room_ids(group.rooms) or "", seats, blockers or closed)
 
 
 def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
     """Describe a remedy as one sentence."""
     return translate(
-        f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=shortened(remedy.rooms), seats=remedy.seats,
-        hours=days_in_words(remedy.hours, translate), feature=remedy.feature, other=remedy.other, to=remedy.to,
+        f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=abbreviate_room_ids(remedy.rooms), seats=remedy.seats,
+        hours=hours_with_full_day_names(remedy.hours, translate), feature=remedy.feature, other=remedy.other, to=remedy.to,
     )  # fmt: skip

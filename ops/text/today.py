@@ -7,15 +7,15 @@ from datetime import date
 from ops.text.dates import date_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
-from ops.text.room_ranges import shortened
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import is_scheduled
+from projections.rooms.domain.meeting_times import has_weeks_per_meeting
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import COLLISION, NO_ROOM, PendingClosure, PendingSection
 
 
-def term_in_words(overview: Overview, translate: Translations) -> str:
+def term_position_in_words(overview: Overview, translate: Translations) -> str:
     """Say where the overview's date lies in the term: `Term 2026-2, week 7 of 16.`"""
     term, today, calendar = overview.term, overview.today, overview.calendar
     if overview.is_closed:
@@ -23,21 +23,21 @@ def term_in_words(overview: Overview, translate: Translations) -> str:
     if calendar is None:
         return translate("today.term.undated", term=term)
     if today < calendar.first:
-        first = _date_seen_from(today, calendar.first, translate)
+        first = _date_relative_to_today(today, calendar.first, translate)
         return translate("today.term.before", term=term, date=first, count=(calendar.first - today).days)
     if today > calendar.last:
-        return translate("today.term.after", term=term, date=_date_seen_from(today, calendar.last, translate))
+        return translate("today.term.after", term=term, date=_date_relative_to_today(today, calendar.last, translate))
     week = translate("today.term.week", term=term, week=calendar.week_of(today), weeks=calendar.week_count)
     pause = calendar.break_on(today)
     return week if pause is None else f"{week} {translate('today.term.break', name=pause.name)}"
 
 
-def _date_seen_from(today: date, day: date, translate: Translations) -> str:
+def _date_relative_to_today(today: date, day: date, translate: Translations) -> str:
     text = date_in_words(day, translate)
     return text if day.year == today.year else translate("today.with_year", date=text, year=str(day.year))
 
 
-def section_in_words(section: PendingSection, translate: Translations) -> str:
+def section_problem_in_words(section: PendingSection, translate: Translations) -> str:
     """Say when a section lacks a room, by how much it exceeds its room and which is larger, or who else has it."""
     if section.kind == COLLISION and section.room is not None:
         key = "today.collision" if section.other_name else "today.collision_closed"
@@ -50,7 +50,7 @@ def section_in_words(section: PendingSection, translate: Translations) -> str:
         return ", ".join(filter(None, (shortage, dates_in_words(section.when, translate))))
     times = _times_in_words(section, translate) if section.kind == NO_ROOM else dates_in_words(section.when, translate)
     if rooms := section.free_rooms:
-        return f"{times}: {translate('today.free_now', count=len(rooms), rooms=shortened(rooms))}"
+        return f"{times}: {translate('today.free_now', count=len(rooms), rooms=abbreviate_room_ids(rooms))}"
     return f"{times}: {translate('today.unsatisfiable')}" if section.is_unsatisfiable else times
 
 
@@ -62,7 +62,7 @@ def _capacity_in_words(section: PendingSection, room: Room, translate: Translati
 
 
 def _times_in_words(section: PendingSection, translate: Translations) -> str:
-    if is_scheduled(section.fit.times):
+    if has_weeks_per_meeting(section.fit.times):
         return meetings_in_words(section.when, translate)
     if section.fit.weeks and section.when.calendar is not None and len(section.when.occurrences()) == 1:
         return translate("today.once", date=date_in_words(section.when.occurrences()[0].day, translate),

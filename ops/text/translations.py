@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from markupsafe import Markup, escape
 
-from ops.terminal.time_zone import local
+from ops.terminal.time_zone import local_datetime
 
 LANGUAGES: Final = ("es", "en")
 """Supported languages. The first is the default."""
@@ -35,11 +35,11 @@ class Translations:
 
     def __call__(self, key: str, /, **fields: object) -> str:
         """Return a translation as plain text, for JSON, CSV and similar output. Raises KeyError."""
-        return self._pattern(key, fields).replace("*", "").format(**self._format_fields(fields))
+        return self._message_template(key, fields).replace("*", "").format(**self._format_fields(fields))
 
-    def html(self, key: str, /, **fields: object) -> Markup:
+    def translate_html(self, key: str, /, **fields: object) -> Markup:
         """Return a translation as HTML, with fields escaped and *emphasis* in bold. Raises KeyError."""
-        pattern = _as_html(self._pattern(key, fields))
+        pattern = _template_to_html(self._message_template(key, fields))
         return pattern.format(**self._format_fields(fields)) if "{" in pattern or "}" in pattern else pattern
 
     def table(self, key: str) -> Mapping[str, str]:
@@ -48,11 +48,11 @@ class Translations:
         assert isinstance(entry, dict), f"{key} is a single text, not a table"
         return entry
 
-    def number(self, value: float) -> str:
+    def format_number(self, value: float) -> str:
         """Format a number with this language's separators."""
         return f"{value:,}".translate(_NUMBERS[self.language])
 
-    def _pattern(self, key: str, fields: Mapping[str, object]) -> str:
+    def _message_template(self, key: str, fields: Mapping[str, object]) -> str:
         entry = self._lookup(key)
         if isinstance(entry, dict):
             form = {0: "none", 1: "one"}.get(fields["count"], "other")  # type: ignore[call-overload]
@@ -67,44 +67,44 @@ class Translations:
         return entry
 
     def _format_fields(self, fields: Mapping[str, object]) -> dict[str, object]:
-        return {name: self.number(value) if type(value) is int else value for name, value in fields.items()}
+        return {name: self.format_number(value) if type(value) is int else value for name, value in fields.items()}
 
 
 class _LazyTables(Mapping[str, Any]):
     """The top-level tables of a catalog, each parsed on first use. A command needs few, and parsing all is slow."""
 
     def __init__(self, text: str) -> None:
-        self._sources: dict[str, str] = {}
-        self._parsed: dict[str, Any] = {}
+        self._toml_sources: dict[str, str] = {}
+        self._parsed_tables: dict[str, Any] = {}
         _, *pieces = _TABLE_HEADER.split(text)
         for name, source in zip(pieces[::2], pieces[1::2], strict=True):
-            self._sources[name] = f"{self._sources.get(name, '')}[{source}"
+            self._toml_sources[name] = f"{self._toml_sources.get(name, '')}[{source}"
 
     def __getitem__(self, name: str) -> Any:
-        if name not in self._parsed:
-            self._parsed[name] = tomllib.loads(self._sources[name])[name]
-        return self._parsed[name]
+        if name not in self._parsed_tables:
+            self._parsed_tables[name] = tomllib.loads(self._toml_sources[name])[name]
+        return self._parsed_tables[name]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._sources)
+        return iter(self._toml_sources)
 
     def __len__(self) -> int:
-        return len(self._sources)
+        return len(self._toml_sources)
 
 
 @cache
-def _as_html(pattern: str) -> Markup:
+def _template_to_html(pattern: str) -> Markup:
     return Markup(_EMPHASIS.sub(r"<b>\1</b>", str(escape(pattern))))
 
 
 @cache
-def texts_of(language: str) -> Translations:
+def get_translations(language: str) -> Translations:
     """Return the message catalog for one of LANGUAGES."""
     text = (Path(__file__).parents[1] / f"data/web.{language}.toml").read_text(encoding="utf-8")
     return Translations(language, _LazyTables(text))
 
 
-def wanted_language(accepted: str) -> str:
+def negotiate_language(accepted: str) -> str:
     """Return the supported language that an `Accept-Language` header prefers, or the default language."""
     preferences = []
     for position, entry in enumerate(accepted.split(",")):
@@ -117,17 +117,19 @@ def wanted_language(accepted: str) -> str:
     return next((name for weight, _, name in sorted(preferences) if weight and name in LANGUAGES), LANGUAGES[0])
 
 
-def clock(moment_us: int) -> str:
+def format_time_of_day(moment_us: int) -> str:
     """Format the local time of day of a timestamp (µs since the epoch), such as 10:41:58."""
-    return local(moment_us).strftime("%H:%M:%S")
+    return local_datetime(moment_us).strftime("%H:%M:%S")
 
 
-def day(moment_us: int) -> str:
+def format_local_date(moment_us: int) -> str:
     """Format the local date of a timestamp, such as 2025-01-31."""
-    return local(moment_us).strftime("%Y-%m-%d")
+    return local_datetime(moment_us).strftime("%Y-%m-%d")
 
 
-def moment(moment_us: int) -> str:
+def format_date_and_time(moment_us: int) -> str:
     """Format the local time of day of a timestamp, preceded by its date unless that is today."""
-    is_today = day(moment_us) == day(time.time_ns() // 1_000)
-    return clock(moment_us) if is_today else f"{day(moment_us)} {clock(moment_us)}"
+    is_today = format_local_date(moment_us) == format_local_date(time.time_ns() // 1_000)
+    return (
+        format_time_of_day(moment_us) if is_today else f"{format_local_date(moment_us)} {format_time_of_day(moment_us)}"
+    )

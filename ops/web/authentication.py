@@ -32,15 +32,21 @@ from es.name_validation import normalize_nfc
 from nodes.chat.principals import KINDS as MESSENGER_KINDS
 from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError
-from nodes.keys.key_file import read, store, strings_in
+from nodes.keys.key_file import parse_fields, read, store
 from nodes.keys.principals import principal
-from nodes.keys.public_keys import KeysError, allowed_files, file_name, has_revoked, owner_of
+from nodes.keys.public_keys import KeysError, allowed_files, file_name, is_principal_revoked, owner_of
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import LINK, ROLES, Grant, hash_secret, now_us
 from ops.cluster.grants.store import SESSION_PREFIX, SIGNED_OUT, GrantStore
-from ops.cluster.sign_in_codes import hash_of, link_command, random_code, take, web_directory
+from ops.cluster.sign_in_codes import (
+    hash_sign_in_code,
+    random_code,
+    redeem_sign_in_code,
+    sign_in_link_command,
+    web_directory,
+)
 from ops.terminal.options import pasteable_command, pasteable_option
 from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
 
@@ -68,7 +74,7 @@ class SignedInUser(NamedTuple):
     code_hash: str = ""
 
     @property
-    def label(self) -> str:
+    def audit_name(self) -> str:
         """The name under which the person's actions are recorded."""
         return self.name or (self.grant.name if self.grant else str(self.principal))
 
@@ -82,7 +88,7 @@ class SignedInUser(NamedTuple):
         """How the log names this person."""
         if self.grant is not None:
             return Attribution(self.grant.name, self.grant.kind, self.grant.id)
-        return Attribution(self.label, CONSOLE if self.name is None else PROXY)
+        return Attribution(self.audit_name, CONSOLE if self.name is None else PROXY)
 
     @property
     def operator(self) -> Principal | None:
@@ -91,9 +97,9 @@ class SignedInUser(NamedTuple):
 
     def actor_for(self, faculty_id: int) -> Principal | None:
         """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""
-        return self.operator or (faculty(faculty_id) if self.may_be(faculty(faculty_id)) else None)
+        return self.operator or (faculty(faculty_id) if self.may_act_as(faculty(faculty_id)) else None)
 
-    def may_be(self, identity: Principal) -> bool:
+    def may_act_as(self, identity: Principal) -> bool:
         """Return whether this person may act as the identity `identity`.
 
         A faculty-wide program key covers each program.
@@ -115,22 +121,24 @@ class UserSessions:
         self._config = config
         self._configured_people = dict(_parse_people(config.web.people))
         self._directory = directory
-        self._signed_out = web_directory(directory) / "signed-out"
-        self._signer = signer_of(directory)
-        self._link_signer = signer_of(directory, "invitation")
+        self._signed_out_directory = web_directory(directory) / "signed-out"
+        self._cookie_signer = load_cookie_signer(directory)
+        self._link_signer = load_cookie_signer(directory, "invitation")
         self.grants = GrantStore(config, directory, log or GrantLog(config))
 
     @property
-    def link_command(self) -> str:
+    def sign_in_link_command(self) -> str:
         """The shell command that prints a sign-in link."""
-        return link_command(self._directory)
+        return sign_in_link_command(self._directory)
 
-    def invite(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
+    def create_named_link(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
         """Create a named link and return its code. Raises KeysError if an identity is not allowed here, or OSError."""
-        keys = self.keys_for(identities, creator)
+        keys = self.key_fingerprints_for(identities, creator)
         code = random_code(_LINK_LETTERS)
-        self.grants.create(Grant(LINK, hash_of(code), name, now_us(), keys, creator=creator.label), creator.attribution)
-        self.note(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
+        self.grants.create(
+            Grant(LINK, hash_sign_in_code(code), name, now_us(), keys, creator=creator.audit_name), creator.attribution
+        )
+        self.record_in_audit_trail(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
         return code
 
     def sign_in(self, code: str) -> str | None:
@@ -138,53 +146,55 @@ class UserSessions:
 
         Raises NoPrimary, KeysError if this host has no allowed key, or OSError.
         """
-        restricted_to = take(self._directory, code)
+        restricted_to = redeem_sign_in_code(self._directory, code)
         if restricted_to is None:
             return self._redeem_link(code)
-        (owner, fingerprint), *other_keys = map(self.own_key, restricted_to.split("\n"))
-        self.note(SignedInUser(owner, fingerprint, ()), "signed in")
+        (owner, fingerprint), *other_keys = map(self.key_for_new_session, restricted_to.split("\n"))
+        self.record_in_audit_trail(SignedInUser(owner, fingerprint, ()), "signed in")
         others = [[str(other), key] for other, key in other_keys]
-        return self._signer.dumps([str(owner), fingerprint, bool(restricted_to), *others, hash_of(code)])
+        return self._cookie_signer.dumps(
+            [str(owner), fingerprint, bool(restricted_to), *others, hash_sign_in_code(code)]
+        )
 
     def _redeem_link(self, code: str) -> str | None:
-        link = self.grants.find(LINK, hash_of(code))
+        link = self.grants.find(LINK, hash_sign_in_code(code))
         if link is None:
             return None
         if self.grants.log.is_active:
-            cookie = self.grants.redeem(link)
+            cookie = self.grants.redeem_link(link)
         else:
             cookie = self._link_signer.dumps(link.hash) if self.grants.files.mark_used(link) else None
         if cookie is not None:
-            self.note(self._holder_of(link), "signed in")
+            self.record_in_audit_trail(self._user_for_link(link), "signed in")
         return cookie
 
     def sign_out(self, person: SignedInUser, cookie: str) -> bool:
         """End a session, and return False if other machines still accept it. Raises OSError."""
-        self.note(person, "signed out")
+        self.record_in_audit_trail(person, "signed out")
         if person.grant is not None:
             return self.grants.revoke([person.grant], person.attribution, SIGNED_OUT)
-        store(self._signed_out / hash_secret(cookie), {}, directory_mode=0o700, mode=0o600)
-        for path in self._signed_out.iterdir():
+        store(self._signed_out_directory / hash_secret(cookie), {}, directory_mode=0o700, mode=0o600)
+        for path in self._signed_out_directory.iterdir():
             with suppress(FileNotFoundError):
                 if time.time() - path.stat().st_mtime > SESSION_S:
                     path.unlink()
         return True
 
-    def person(self, cookie: str) -> SignedInUser | None:
+    def user_for_cookie(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         if not cookie:
             return None
         try:
-            text, fingerprint, is_restricted, *others = self._signer.loads(cookie, max_age=SESSION_S)
+            text, fingerprint, is_restricted, *others = self._cookie_signer.loads(cookie, max_age=SESSION_S)
             code_hash = others.pop() if others and isinstance(others[-1], str) else ""  # older cookies have none
             owner = principal(text, KINDS)
             other_keys = {principal(other, KINDS): key for other, key in others}
         except (BadData, ValueError, TypeError):
             link = self.grants.find_session(cookie) or self._link_of_signed_cookie(cookie)
-            return None if link is None else self._holder_of(link)
-        if not self._are_allowed({owner: fingerprint} | other_keys):
+            return None if link is None else self._user_for_link(link)
+        if not self._are_keys_allowed({owner: fingerprint} | other_keys):
             return None
-        if os.path.exists(f"{self._signed_out}/{hash_secret(cookie)}"):
+        if os.path.exists(f"{self._signed_out_directory}/{hash_secret(cookie)}"):
             return None
         speaks_as = (owner, *other_keys) if is_restricted else self.local_principals()
         return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys.items()), code_hash=code_hash)
@@ -203,44 +213,44 @@ class UserSessions:
         link_hash = self._signed_link_hash(cookie)
         link = None if link_hash is None else self.grants.find(LINK, link_hash)
         if link is not None:
-            self.grants.adopt_cookie(link, cookie)
+            self.grants.queue_cookie_for_logging(link, cookie)
         return link
 
-    def _holder_of(self, link: Grant) -> SignedInUser:
+    def _user_for_link(self, link: Grant) -> SignedInUser:
         owner, fingerprint = next(iter(link.keys.items()))
         speaks_as = link.principals
         if owner.kind == "operator":  # an operator books for every faculty, including those that are added later
             speaks_as += tuple(identity for identity in self.local_principals() if identity.kind != "operator")
         return SignedInUser(owner, fingerprint, speaks_as, grant=link, code_hash=link.hash)
 
-    def named(self, name: str) -> SignedInUser:
+    def user_for_proxy_name(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
         listed = self._configured_people.get(normalize_nfc(name), ())
         roles = [identity for identity in self.local_principals() if identity in listed]
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
-            keys = {owner: self._allowed_key(owner) for owner in listed if owner.kind in ROLES}
+            keys = {owner: self._allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
             roles += [owner for owner, key in keys.items() if key and owner not in roles]
             roles = [owner for owner in roles if not self.grants.is_key_revoked(owner, keys[owner])]
         chat_roles = [identity for identity in listed if identity.kind in PERSONS]
         return SignedInUser(None, "", (*roles, *chat_roles), name)
 
-    def lasts(self, person: SignedInUser) -> bool:
+    def is_session_valid(self, person: SignedInUser) -> bool:
         """Return whether a person's session is still valid, that is, its grant and keys have not been revoked."""
         if person.grant is not None:
             return self.grants.find(person.grant.kind, person.grant.hash) is not None
         if person.principal is None:
             return True
-        return self._are_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
+        return self._are_keys_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
 
-    def _are_allowed(self, keys: Mapping[Principal, str]) -> bool:
+    def _are_keys_allowed(self, keys: Mapping[Principal, str]) -> bool:
         grants = self.grants
         return all(grants.is_key_allowed(*key) and not grants.is_key_revoked(*key) for key in keys.items())
 
-    def note(self, person: SignedInUser, act: str, **details: Any) -> None:
+    def record_in_audit_trail(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError."""
         entry = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
-            "who": person.label,
+            "who": person.audit_name,
         }
         line = json.dumps(entry | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
         path = web_directory(self._directory) / "acts.jsonl"
@@ -250,16 +260,20 @@ class UserSessions:
         finally:
             os.close(descriptor)
 
-    def keys_for(self, identities: Sequence[Principal], creator: SignedInUser | None) -> dict[Principal, str]:
+    def key_fingerprints_for(
+        self, identities: Sequence[Principal], creator: SignedInUser | None
+    ) -> dict[Principal, str]:
         """Return the fingerprints of the keys that a new link or token is tied to. Raises KeysError."""
         held = dict(creator.grant.keys) if creator and creator.grant else {}
         if creator is not None and self.grants.log.is_active:
             # A proxy's user may act as an operator whose secret key is on another machine.
             remote = set(creator.speaks_as) - set(self.local_principals()) - held.keys()
-            held |= {owner: self._allowed_key(owner) for owner in remote}
-        return {owner: held[owner] if owner in held else self.own_key(str(owner))[1] for owner in identities}
+            held |= {owner: self._allowed_fingerprint(owner) for owner in remote}
+        return {
+            owner: held[owner] if owner in held else self.key_for_new_session(str(owner))[1] for owner in identities
+        }
 
-    def own_key(self, restricted_to: str) -> tuple[Principal, str]:
+    def key_for_new_session(self, restricted_to: str) -> tuple[Principal, str]:
         """Return the owner and fingerprint of the key that a new session is tied to.
 
         This is the first allowed key on this host or, if `restricted_to` names an owner, that owner's key. Raises
@@ -270,15 +284,15 @@ class UserSessions:
             return candidates[0], ""
         for owner in candidates:
             if not has_secret(self._config.keys, owner):
-                return owner, self._allowed_key(owner)
+                return owner, self._allowed_fingerprint(owner)
             fingerprint = load_secret(self._config.keys, owner).public.fingerprint
-            if self._are_allowed({owner: fingerprint}):
+            if self._are_keys_allowed({owner: fingerprint}):
                 return owner, fingerprint
         owner_text = restricted_to or "an operator, auditor, faculty or program"
         command = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))
         raise KeysError(f"no allowed key for {owner_text} in {self._config.keys}; run `{command}` to create one")
 
-    def _allowed_key(self, owner: Principal) -> str:
+    def _allowed_fingerprint(self, owner: Principal) -> str:
         """Return the fingerprint of one of a principal's allowed keys, or an empty string if it has none."""
         if self._config.security != CURVE:
             return ""
@@ -301,9 +315,11 @@ class UserSessions:
             names = {Path(name).stem for name in os.listdir(secret_directory(keys_dir))}
         except FileNotFoundError:
             return ()
-        owners = set(_key_owners(names & allowed_names))
+        owners = set(_parse_principals(names & allowed_names))
         if self.grants.log.is_active:
-            owners.update([owner for owner in of_faculties if owner not in owners and not has_revoked(keys_dir, owner)])
+            owners.update(
+                [owner for owner in of_faculties if owner not in owners and not is_principal_revoked(keys_dir, owner)]
+            )
         return tuple(sorted(owners, key=lambda identity: (ROLES.index(identity.kind), identity.name)))
 
 
@@ -315,17 +331,17 @@ def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tu
             raise ConfigError(f"web.people.{name}", str(error)) from None
 
 
-def _key_owners(names: Iterable[str]) -> Iterable[Principal]:
+def _parse_principals(names: Iterable[str]) -> Iterable[Principal]:
     return (owner for name in names if (owner := owner_of(name, KINDS)) is not None and owner.kind in ROLES)
 
 
-def signer_of(directory: Path, purpose: str = "itsdangerous") -> URLSafeTimedSerializer:
+def load_cookie_signer(directory: Path, purpose: str = "itsdangerous") -> URLSafeTimedSerializer:
     """Return a cluster's cookie signer. Cookies signed for one `purpose` are valid for no other. Raises OSError."""
-    return URLSafeTimedSerializer(_session_key(web_directory(directory) / "key.toml"), salt=purpose)
+    return URLSafeTimedSerializer(_load_or_create_signing_key(web_directory(directory) / "key.toml"), salt=purpose)
 
 
-def _session_key(path: Path) -> str:
+def _load_or_create_signing_key(path: Path) -> str:
     """Return the signing key stored at `path`, creating it if necessary, so that sessions survive a restart."""
     if not path.exists():
         store(path, {_KEY: secrets.token_hex(32)}, directory_mode=0o700, mode=0o600)
-    return strings_in(path, read(path)[1])[_KEY]
+    return parse_fields(path, read(path)[1])[_KEY]

@@ -11,17 +11,17 @@ import click
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret, load_secret
-from ops.cluster.grants.commands import open_log, open_store, warn_if_local
+from ops.cluster.grants.commands import open_grant_log, open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.model import FEED
-from ops.cluster.keys import named_principal
-from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
-from ops.cluster.sign_in_codes import link_command, new_code
+from ops.cluster.keys import parse_principal
+from ops.cluster.listen_address import IpAddress, format_host_and_port, is_exposed, listen_option, open_listeners
+from ops.cluster.sign_in_codes import create_sign_in_code, sign_in_link_command
 from ops.config.directory import config_in_force
-from ops.config.web_address import listen_port, local_interface, page_url
+from ops.config.web_address import local_web_interface, web_base_url, web_port
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.options import NAME, ClusterOptions, configuration, directory_option, parent_option
-from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable
-from ops.terminal.time_zone import local, warn_if_zone_is_unknown
+from ops.terminal.options import NAME, ClusterOptions, directory_option, load_configuration, parent_option
+from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
+from ops.terminal.time_zone import local_datetime, warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
 from ops.web.api.token_command import token
 
@@ -29,21 +29,21 @@ NICENESS = 10
 """Nice value of the web server, which gives the cluster's processes priority over it."""
 
 
-def new_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
-    """Create and return a single-use sign-in link (see `new_code`). Raises OSError."""
-    return f"{page_url(config)}/entrar#{new_code(directory, restricted_to)}"
+def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
+    """Create and return a single-use sign-in link (see `create_sign_in_code`). Raises OSError."""
+    return f"{web_base_url(config)}/entrar#{create_sign_in_code(directory, restricted_to)}"
 
 
-def is_in_journal() -> bool:
+def is_stdout_systemd_journal() -> bool:
     """Return whether stdout goes to the systemd journal, which other users may be able to read."""
     status = os.fstat(1)
     return os.environ.get("JOURNAL_STREAM") == f"{status.st_dev}:{status.st_ino}"
 
 
-def web_warning(config: ClusterConfig, address: IpAddress | None) -> str:
+def exposed_web_warning(config: ClusterConfig, address: IpAddress | None) -> str:
     """Return the warning for a web interface that other machines may reach."""
     return (
-        f"warning: the web interface listens on {host_and_port(address, listen_port(config))} without encryption. "
+        f"warning: the web interface listens on {format_host_and_port(address, web_port(config))} without encryption. "
         "Anyone who can watch that network can steal a session and act as its user. Use a trusted network or an HTTPS "
         "proxy; in a container, publish the port only on 127.0.0.1"
     )
@@ -71,27 +71,27 @@ def web(
     if context.invoked_subcommand is not None:
         return
     directory = directory.absolute()
-    config = configuration(directory, None)
-    interface = local_interface(config, server)
+    config = load_configuration(directory, None)
+    interface = local_web_interface(config, server)
     os.nice(NICENESS)
     from nodes.process.parent_death import die_with_parent
     from ops.web.process import serve
 
-    with listening("the web server", listen, interface.port) as listeners:
+    with open_listeners("the web server", listen, interface.port) as listeners:
         if is_exposed(listen):
-            echo(web_warning(config, listen), err=True)
+            echo(exposed_web_warning(config, listen), err=True)
         if parent is not None:  # `up` prints the address itself
             die_with_parent(parent)
         elif sys.stdout.isatty():
-            click.echo(f"rooms: {interface.url}/entrar#{new_code(directory, '')}")
+            click.echo(f"rooms: {interface.url}/entrar#{create_sign_in_code(directory, '')}")
         else:  # keep sign-in links out of log files
-            click.echo(f"rooms: {interface.url}/entrar; `{link_command(directory)}` prints a sign-in link")
+            click.echo(f"rooms: {interface.url}/entrar; `{sign_in_link_command(directory)}` prints a sign-in link")
         serve(directory, config, listeners, interface)
 
 
 @web.command()
 @directory_option
-@click.option("--as", "principals", type=named_principal, multiple=True, metavar="PRINCIPAL",
+@click.option("--as", "principals", type=parse_principal, multiple=True, metavar="PRINCIPAL",
               help="Act only as this principal; repeatable (default: all keys on this machine).")  # fmt: skip
 def link(directory: Path, principals: tuple[Principal, ...]) -> None:
     """Print a single-use sign-in link that is valid for ten minutes.
@@ -111,14 +111,14 @@ def link(directory: Path, principals: tuple[Principal, ...]) -> None:
 
     # Only the log shows whether a principal without a key on this machine may act.
     keyless = [owner for owner in principals if config.security == CURVE and not has_secret(config.keys, owner)]
-    sessions = UserSessions(config, directory, open_log(config) if keyless else None)
+    sessions = UserSessions(config, directory, open_grant_log(config) if keyless else None)
     for owner in keyless:
         if owner not in sessions.local_principals():
             load_secret(config.keys, owner)  # raises, and names the missing file
     names = list(dict.fromkeys(map(str, principals)))
     for name in names or [""]:
-        sessions.own_key(name)  # raises if the key is not allowed
-    click.echo(new_link(directory, config, "\n".join(names)))
+        sessions.key_for_new_session(name)  # raises if the key is not allowed
+    click.echo(create_sign_in_link(directory, config, "\n".join(names)))
 
 
 web.add_command(token)
@@ -151,25 +151,25 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
       aulario web calendar new A-101 --dir cluster
       aulario web calendar new --program "Cálculo I" --dir cluster
     """
-    from ops.log.most_recent_log import from_longest_log
-    from ops.rooms.services.calendar_sections import BUILDING, PROGRAM, ROOM, feed_terms, find_subject
+    from ops.log.most_recent_log import query_longest_log
+    from ops.rooms.services.calendar_sections import BUILDING, PROGRAM, ROOM, feed_terms, find_feed_subject
     from projections.rooms.history.store import RequestHistory
 
     subjects = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]
     if len(subjects) != 1:
         raise click.UsageError("name exactly one of ROOM, --building and --program")
     [(kind, text)] = subjects
-    config = configuration(directory, None)
-    name, terms = from_longest_log(
+    config = load_configuration(directory, None)
+    name, terms = query_longest_log(
         ClusterOptions(directory), RequestHistory(),
-        lambda history: (find_subject(history, kind, text, history.terms), feed_terms(history)), quiet=True,
+        lambda history: (find_feed_subject(history, kind, text, history.terms), feed_terms(history)), quiet=True,
     )  # fmt: skip
     if name is None:
         raise CommandExit(f"there is no {kind} {text}", USAGE)
-    feed, path, is_shared = open_store(config, directory).create_feed(kind, name)
-    click.echo(f"Created feed {feed.id} for {kind} {printable(name)}. Its URL is shown only once:", err=True)
-    click.echo(f"{_proxy_url(config) or page_url(config)}{path}")
-    warn_if_local(is_shared, "the feed works")
+    feed, path, is_shared = open_grant_store(config, directory).create_feed(kind, name)
+    click.echo(f"Created feed {feed.id} for {kind} {printable_text(name)}. Its URL is shown only once:", err=True)
+    click.echo(f"{_proxy_url(config) or web_base_url(config)}{path}")
+    warn_if_not_replicated(is_shared, "the feed works")
     if _proxy_url(config) is None:
         click.echo("The URL works only on this machine, because aulario.toml configures no proxy ([web]).", err=True)
     if not terms:
@@ -185,7 +185,7 @@ def _proxy_url(config: ClusterConfig) -> str | None:
 @calendar.command("list")
 @directory_option
 @output_option(TABLE, JSON)
-def list_command(directory: Path, output: str) -> None:
+def list_feeds(directory: Path, output: str) -> None:
     """List the calendar feeds. Their URLs are not stored, so they cannot be shown.
 
     \b
@@ -193,8 +193,8 @@ def list_command(directory: Path, output: str) -> None:
       aulario web calendar list --dir cluster
     """
     rows = [
-        {"id": feed.id, "kind": feed.subject, "name": feed.name, "created": str(local(feed.created_us).date())}
-        for feed in open_store(configuration(directory, None), directory).all(FEED)
+        {"id": feed.id, "kind": feed.subject, "name": feed.name, "created": str(local_datetime(feed.created_us).date())}
+        for feed in open_grant_store(load_configuration(directory, None), directory).list_valid_grants(FEED)
     ]
     print_rows(rows, ("id", "kind", "name", "created"), output)
 
@@ -209,10 +209,10 @@ def revoke(feed_id: str, directory: Path) -> None:
     Example:
       aulario web calendar revoke 3f9a1c07be --dir cluster
     """
-    grants = open_store(configuration(directory, None), directory)
-    feed = next((feed for feed in grants.all(FEED) if feed.id == feed_id), None)
+    grants = open_grant_store(load_configuration(directory, None), directory)
+    feed = next((feed for feed in grants.list_valid_grants(FEED) if feed.id == feed_id), None)
     if feed is None:
         raise CommandExit("no calendar feed has that id; `aulario web calendar list` shows the ids", USAGE)
     is_shared = grants.revoke([feed])
-    click.echo(f"Revoked feed {feed.id} for {feed.subject} {printable(feed.name)}.")
-    warn_if_local(is_shared, "the revocation applies")
+    click.echo(f"Revoked feed {feed.id} for {feed.subject} {printable_text(feed.name)}.")
+    warn_if_not_replicated(is_shared, "the revocation applies")

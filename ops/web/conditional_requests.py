@@ -5,12 +5,12 @@ from __future__ import annotations
 from starlette.requests import Request
 
 
-def validators(entity_tag: str) -> dict[str, str]:
+def revalidation_headers(entity_tag: str) -> dict[str, str]:
     """Return the headers that let a client cache a response, provided that it revalidates it on each use."""
     return {"ETag": entity_tag, "Cache-Control": "private, no-cache"}
 
 
-def is_unchanged(request: Request, entity_tag: str) -> bool:
+def matches_etag(request: Request, entity_tag: str) -> bool:
     """Return whether the client already has the response with this ETag."""
     # A proxy that compresses responses marks their tags as weak.
     client_tags = {tag.strip().removeprefix("W/") for tag in request.headers.get("if-none-match", "").split(",")}

@@ -20,7 +20,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.responses import Response, StreamingResponse
 
-from nodes.process.forked_child import detach_from
+from nodes.process.forked_child import detach_from_parent
 from nodes.process.memory_file import memory_file
 
 RUNNING_MAX: Final = 3
@@ -47,45 +47,45 @@ class ForkedWorkerPool:
 
     def __init__(self, time_limit_s: float = TIME_LIMIT_S) -> None:
         self._time_limit_s = time_limit_s
-        self._slots = asyncio.Semaphore(RUNNING_MAX)
+        self._worker_slots = asyncio.Semaphore(RUNNING_MAX)
         self._pending_count = 0
 
     async def call(self, function: Callable[[], _Result]) -> _Result:
         """Return the result of `function`, which must be picklable."""
         result: _Result
-        result, body = await self._run(lambda: (function(), b""))
+        result, body = await self._run_when_slot_free(lambda: (function(), b""))
         body.close()
         return result
 
-    async def respond(self, render: Callable[[], Response]) -> Response:
+    async def render_in_worker(self, render: Callable[[], Response]) -> Response:
         """Return the response of `render`. Its body is streamed, because copying a large one would stall the loop."""
 
-        def job() -> tuple[Any, bytes | memoryview]:
+        def render_job() -> tuple[Any, bytes | memoryview]:
             rendered = render()
             return (rendered.status_code, rendered.raw_headers), rendered.body
 
-        (status, headers), body = await self._run(job)
-        response = StreamingResponse(_chunks(body), status)
+        (status, headers), body = await self._run_when_slot_free(render_job)
+        response = StreamingResponse(_stream_chunks(body), status)
         response.raw_headers = headers
         return response
 
-    async def _run(self, job: _Job) -> tuple[Any, IO[bytes]]:
+    async def _run_when_slot_free(self, job: _Job) -> tuple[Any, IO[bytes]]:
         if self._pending_count >= PENDING_MAX:
             raise HTTPException(503)
         self._pending_count += 1
         try:
-            async with self._slots:
-                return await self._fork(job)
+            async with self._worker_slots:
+                return await self._fork_and_run(job)
         finally:
             self._pending_count -= 1
 
-    async def _fork(self, job: _Job) -> tuple[Any, IO[bytes]]:
+    async def _fork_and_run(self, job: _Job) -> tuple[Any, IO[bytes]]:
         with ExitStack() as on_error:
             output = on_error.enter_context(memory_file())
             parent = os.getpid()
             if (pid := os.fork()) == 0:
                 _run_child(job, output, parent)
-            if code := await self._wait(pid):
+            if code := await self._wait_for_child(pid):
                 raise WorkerFailed(f"the worker process ended with status {code} (a negative one is a signal)")
             output.seek(0)
             kind, value = pickle.load(output)
@@ -94,7 +94,7 @@ class ForkedWorkerPool:
             on_error.pop_all()
             return value, output
 
-    async def _wait(self, pid: int) -> int:
+    async def _wait_for_child(self, pid: int) -> int:
         """Return a child's exit code. Kill the child at the time limit, or if the caller is cancelled."""
         timer = asyncio.get_running_loop().call_later(self._time_limit_s, os.kill, pid, signal.SIGKILL)
         try:
@@ -107,7 +107,7 @@ class ForkedWorkerPool:
         return os.waitstatus_to_exitcode(status)
 
 
-async def _chunks(body: IO[bytes]) -> AsyncIterator[bytes]:
+async def _stream_chunks(body: IO[bytes]) -> AsyncIterator[bytes]:
     with body:
         while chunk := body.read(_CHUNK_BYTES):
             yield chunk
@@ -117,7 +117,7 @@ async def _chunks(body: IO[bytes]) -> AsyncIterator[bytes]:
 def _run_child(job: _Job, output: IO[bytes], parent: int) -> NoReturn:
     status = 1
     try:
-        detach_from(parent, keep=output.fileno())
+        detach_from_parent(parent, keep=output.fileno())
         body: bytes | memoryview = b""
         try:
             value, body = job()

@@ -8,7 +8,7 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ops.web.security_middleware import BODY_BYTES_MAX, limit_body
+from ops.web.security_middleware import BODY_BYTES_MAX, limit_body_size
 
 FIELDS_MAX: Final = 4_000
 """Maximum number of form fields. A form can have one field per room of a term."""
@@ -20,14 +20,14 @@ FIELD_BYTES_MAX: Final = 200_000
 """Maximum size of one field, since decoding takes up to 80 times as much memory. The longest is an encoded URL."""
 
 
-async def form_of(request: Request, *, accepts_file: bool = False) -> FormData:
+async def read_form(request: Request, *, accepts_file: bool = False) -> FormData:
     """Return a request's form fields. Raises HTTPException without Starlette's untranslated detail text."""
     is_multipart = request.headers.get("content-type", "").lower().startswith("multipart/form-data")
     bytes_max = BODY_BYTES_MAX if accepts_file and is_multipart else FORM_BYTES_MAX
     if int(request.headers.get("content-length", 0)) > bytes_max:
         raise HTTPException(413)
     # A chunked body has no Content-Length, so its bytes are counted too.
-    limited_request = Request(request.scope, limit_body(request.receive, bytes_max))
+    limited_request = Request(request.scope, limit_body_size(request.receive, bytes_max))
     try:
         return await limited_request.form(
             max_files=1 if accepts_file else 0, max_fields=FIELDS_MAX, max_part_size=FIELD_BYTES_MAX

@@ -20,7 +20,7 @@ async def forward_grants(grants: GrantStore) -> None:
         if not grants.log.is_active or grants.log.is_behind():
             continue
         try:
-            await asyncio.to_thread(grants.forward)
+            await asyncio.to_thread(grants.forward_to_primary)
         except (OSError, EsError) as error:
             logging.getLogger(__name__).warning("could not copy grants to the log: %s", error)
             await asyncio.sleep(RETRY_S)

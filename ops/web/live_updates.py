@@ -19,7 +19,7 @@ from collections.abc import AsyncGenerator, Callable, Mapping
 from math import ceil
 from typing import Final, Literal, NamedTuple
 
-from ops.text.translations import clock
+from ops.text.translations import format_time_of_day
 
 GATHERED_S: Final = 0.25
 """How long changes are collected before they are sent as one frame."""
@@ -60,25 +60,25 @@ class LiveUpdateHub:
     """Collect changes and stream them to open pages as frames. Use it only from the event loop thread."""
 
     def __init__(self, freshness: Callable[[], Freshness]) -> None:
-        self._freshness = freshness
+        self._get_freshness = freshness
         self._run_id = secrets.token_hex(4)
-        self._frames: deque[str] = deque(maxlen=FRAMES_MAX)
-        self._next = 0
+        self._recent_frames: deque[str] = deque(maxlen=FRAMES_MAX)
+        self._next_frame_number = 0
         """Sequence number of the next frame."""
         self.version = 0
         """The number of frames with changes. A page rendered since it last grew reflects every announced change."""
-        self._open_pages = 0
-        self._turns_left = 0
+        self._open_page_count = 0
+        self._frames_until_all_refreshed = 0
         """The number of further frames until every page has had its turn since the last change."""
         self._pending_updates: dict[str, Callable[[], Mapping[str, object]]] = {}
         self._has_changes = asyncio.Event()
-        self._emitted = asyncio.Event()
+        self._frame_emitted = asyncio.Event()
         self._is_closed = False
 
     @property
-    def place(self) -> str:
+    def current_cursor(self) -> str:
         """The position in the update stream from which a page rendered now should receive updates."""
-        return f"{self._run_id}-{self._next}"
+        return f"{self._run_id}-{self._next_frame_number}"
 
     @property
     def is_closed(self) -> bool:
@@ -114,55 +114,57 @@ class LiveUpdateHub:
     def close(self) -> None:
         """End the frame streams of all pages."""
         self._is_closed = True
-        self._emitted.set()
+        self._frame_emitted.set()
 
-    async def after(self, cursor: str) -> AsyncGenerator[str, None]:
+    async def frames_after(self, cursor: str) -> AsyncGenerator[str, None]:
         """Yield the frames after cursor `cursor` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
         run_id, _, number = cursor.partition("-")
-        if run_id != self._run_id or not number.isdecimal() or int(number) > self._next:
+        if run_id != self._run_id or not number.isdecimal() or int(number) > self._next_frame_number:
             raise UpdatesMissed
         next_frame = int(number)
-        self._open_pages += 1
+        self._open_page_count += 1
         try:
             while not self._is_closed:
-                if next_frame == self._next:
-                    await self._emitted.wait()
+                if next_frame == self._next_frame_number:
+                    await self._frame_emitted.wait()
                     continue
-                oldest = self._next - len(self._frames)
+                oldest = self._next_frame_number - len(self._recent_frames)
                 if next_frame < oldest:
                     raise UpdatesMissed
-                frame = self._frames[next_frame - oldest]
+                frame = self._recent_frames[next_frame - oldest]
                 next_frame += 1
                 yield frame
         finally:
-            self._open_pages -= 1
+            self._open_page_count -= 1
 
     def _emit_frame(self) -> None:
         self._has_changes.clear()
         pending_updates, self._pending_updates = self._pending_updates, {}
-        self._next += 1
+        self._next_frame_number += 1
         self.version += bool(pending_updates)
-        turns = min(max(ceil(self._open_pages / PAGES_PER_TURN), 1), TURNS_MAX)
-        self._turns_left = turns - 1 if pending_updates else max(self._turns_left - 1, 0)
-        if self._turns_left:
+        turns = min(max(ceil(self._open_page_count / PAGES_PER_TURN), 1), TURNS_MAX)
+        self._frames_until_all_refreshed = (
+            turns - 1 if pending_updates else max(self._frames_until_all_refreshed - 1, 0)
+        )
+        if self._frames_until_all_refreshed:
             self._has_changes.set()  # keep the fast pace for the pages that wait for their turn
         frame = {
-            "place": self.place, "state": shown(self._freshness()), "changes": _collapse(pending_updates),
-            "turn": self._next % turns, "turns": turns,
+            "place": self.current_cursor, "state": freshness_to_dict(self._get_freshness()), "changes": _collapse_updates(pending_updates),
+            "turn": self._next_frame_number % turns, "turns": turns,
         }  # fmt: skip
-        self._frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
-        emitted, self._emitted = self._emitted, asyncio.Event()
+        self._recent_frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
+        emitted, self._frame_emitted = self._frame_emitted, asyncio.Event()
         emitted.set()
 
 
-def shown(freshness: Freshness) -> Mapping[str, object]:
+def freshness_to_dict(freshness: Freshness) -> Mapping[str, object]:
     """Convert a `Freshness` (how current the data is) to the `state` object used in templates and live updates."""
     known_us = time.time_ns() // 1_000 if freshness.known_us is None else freshness.known_us
     read = None if freshness.read is None else int(100 * freshness.read)
-    return {"is": freshness.state, "clock": clock(known_us), "read": read, "warnings": freshness.warnings}
+    return {"is": freshness.state, "clock": format_time_of_day(known_us), "read": read, "warnings": freshness.warnings}
 
 
-def _collapse(pending_updates: Mapping[str, Callable[[], Mapping[str, object]]]) -> list[Mapping[str, object]]:
+def _collapse_updates(pending_updates: Mapping[str, Callable[[], Mapping[str, object]]]) -> list[Mapping[str, object]]:
     """Return the changes, replacing those of one subject type with a single `summary` entry if they exceed CHANGES_MAX.
 
     If the subjects are numbered, the entry's `range` holds the lowest and highest number.

@@ -17,7 +17,7 @@ from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.digests import web_digests
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.process.errors import BindFailed
-from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
@@ -27,13 +27,15 @@ PATTERN: Final = "web"
 
 
 @contextmanager
-def exporting(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> Iterator[None]:
+def serve_monitoring_endpoints(
+    config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower
+) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
-            status=partial(_status, config, interface, follower),
-            registry=registry_of(_WebMetrics(config, follower)),
+            status=partial(_build_status, config, interface, follower),
+            registry=build_registry(_WebMetrics(config, follower)),
             ready=lambda: follower.why_not_ready() is None,
         )
     except BindFailed as error:
@@ -47,7 +49,7 @@ def exporting(config: ClusterConfig, interface: WebInterfaceConfig, follower: Lo
             yield
 
 
-def _status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> dict[str, Any]:
+def _build_status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> dict[str, Any]:
     client, reason = follower.primary.client, follower.why_not_ready()
     status = {
         "kind": "web",
@@ -64,7 +66,7 @@ def _status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogF
         return status | {"key": None, "follows": None, "reaches": [], "recent_latencies_us": []}
     return status | {
         "key": client.security.fingerprint if isinstance(client.security, CurveSecurity) else None,
-        "follows": client.follows,
+        "follows": client.active_server,
         "reaches": list(client.heartbeats),  # the servers that have accepted its key
         "recent_latencies_us": client.recent_latencies.counts(read_clock().boot_us),
     }

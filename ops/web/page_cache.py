@@ -18,33 +18,33 @@ class ThrottledPageCache:
     """Reuse pages until their data changes, and render new ones in at most half of the event loop's time."""
 
     def __init__(self) -> None:
-        self._pages: dict[tuple[Hashable, Hashable], Response] = {}
-        self._turn = asyncio.Lock()
+        self._cached_pages: dict[tuple[Hashable, Hashable], Response] = {}
+        self._render_lock = asyncio.Lock()
         self._waiting_count = 0
-        self._resume_s = 0.0
+        self._next_render_s = 0.0
 
     async def get(self, version: Hashable, key: Hashable, render: Callable[[], Response]) -> Response:
         """Return the page `key` for this version of the data. Raises a 503 if too many requests are waiting."""
-        if (page := self._pages.get((version, key))) is not None:
+        if (page := self._cached_pages.get((version, key))) is not None:
             return page
         if self._waiting_count >= WAITING_MAX:
             raise HTTPException(503)
         self._waiting_count += 1
         try:
-            async with self._turn:
-                if (version, key) not in self._pages:  # an earlier request in the queue may have rendered it
-                    self._pages[version, key] = await self._render(render)
-                if len(self._pages) > PAGES_MAX:
-                    del self._pages[next(iter(self._pages))]
-                return self._pages[version, key]
+            async with self._render_lock:
+                if (version, key) not in self._cached_pages:  # an earlier request in the queue may have rendered it
+                    self._cached_pages[version, key] = await self._render_throttled(render)
+                if len(self._cached_pages) > PAGES_MAX:
+                    del self._cached_pages[next(iter(self._cached_pages))]
+                return self._cached_pages[version, key]
         finally:
             self._waiting_count -= 1
 
-    async def _render(self, render: Callable[[], Response]) -> Response:
-        await asyncio.sleep(max(self._resume_s - time.monotonic(), 0))
+    async def _render_throttled(self, render: Callable[[], Response]) -> Response:
+        await asyncio.sleep(max(self._next_render_s - time.monotonic(), 0))
         start_s = time.monotonic()
         try:
             return render()
         finally:
             end_s = time.monotonic()
-            self._resume_s = end_s + (end_s - start_s)
+            self._next_render_s = end_s + (end_s - start_s)

@@ -17,18 +17,18 @@ from es.durable_files import attach_path_to_errors
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from ops.cluster.launcher import interrupt_on_signals
-from ops.config.directory import is_cluster
+from ops.config.directory import is_cluster_directory
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
 from ops.web.live_updates import LiveUpdateHub
-from ops.web.monitoring import exporting
+from ops.web.monitoring import serve_monitoring_endpoints
 from ops.web.readiness import ReadinessMiddleware
-from ops.web.rooms.app import part
+from ops.web.rooms.app import build_app
 from ops.web.rooms.live.grant_log import FollowedGrantLog
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.security_middleware import with_proxy_scheme
-from ops.web.server import WebApp, build
+from ops.web.server import WebApp, build_asgi_app
 
 GRACE_S = 3
 PING_S, PONG_WITHIN_S = 2.0, 4.0
@@ -49,10 +49,10 @@ class _WebServer(uvicorn.Server):
 
     def __init__(self, config: uvicorn.Config, hub: LiveUpdateHub) -> None:
         super().__init__(config)
-        self._hub = hub
+        self._live_update_hub = hub
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
-        self._hub.close()
+        self._live_update_hub.close()
         await super().shutdown(sockets)
 
 
@@ -77,25 +77,25 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     return listener
 
 
-def _parts(directory: Path, config: ClusterConfig, follower: LogFollower) -> Sequence[WebApp]:
+def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -> Sequence[WebApp]:
     """Return the room pages and the API, and the chat if the cluster has a chat. Raises ConfigError or OSError."""
-    rooms = [part(config, directory, follower), api.part(config, directory, follower)]
-    if not is_cluster(directory / CHAT):
+    rooms = [build_app(config, directory, follower), api.build_app(config, directory, follower)]
+    if not is_cluster_directory(directory / CHAT):
         return rooms
-    from ops.chat.bootstrap import place_of
+    from ops.chat.bootstrap import locate_chat
     from ops.web.chat import app as chat
     from ops.web.chat.program_schedule import ProgramScheduleCache
     from ops.web.chat.room_announcer import RoomAnnouncer
     from ops.web.chat.send_deduplication import SendDeduplicator
     from ops.web.chat.websocket_session import SharedChatState
 
-    location = place_of(directory)
+    location = locate_chat(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]
     map_builder = RoomMapBuilder(follower, config)
     announcer = RoomAnnouncer(follower, map_builder, location)
     return [
         *rooms,
-        chat.part(
+        chat.build_app(
             SharedChatState(
                 location, ProgramScheduleCache(follower, map_builder, programs), announcer, SendDeduplicator()
             )
@@ -111,7 +111,7 @@ def serve(
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     follower = LogFollower(config, interface.name)
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))
-    app, hub = build(_parts(directory, config, follower), people, config.web.hosts)
+    app, hub = build_asgi_app(_build_apps(directory, config, follower), people, config.web.hosts)
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower.why_not_ready, lambda: has_peers and config.logged.is_active)
@@ -124,5 +124,5 @@ def serve(
         ws_ping_interval=PING_S, ws_ping_timeout=PONG_WITHIN_S,
         timeout_graceful_shutdown=GRACE_S, timeout_keep_alive=KEEP_ALIVE_S,
     )  # fmt: skip
-    with exporting(config, interface, follower), suppress(KeyboardInterrupt):
+    with serve_monitoring_endpoints(config, interface, follower), suppress(KeyboardInterrupt):
         _WebServer(settings, hub).run(listeners)

@@ -14,9 +14,9 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
 from ops.cluster.grants.model import FEED_PATH
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web import sessions
-from ops.web.api.problems import RETRY_AFTER_S, unavailable
+from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
 from ops.web.authentication import UserSessions
 from ops.web.security_middleware import is_api_call, is_from_proxy
 
@@ -29,18 +29,18 @@ class ReadinessMiddleware:
     def __init__(
         self, app: ASGIApp, people: UserSessions, why_not_ready: Callable[[], str | None], refuses: Callable[[], bool]
     ) -> None:
-        self._app, self._people = app, people
-        self._why_not_ready, self._refuses = why_not_ready, refuses
+        self._app, self._user_sessions = app, people
+        self._why_not_ready, self._should_refuse = why_not_ready, refuses
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         respond = self._app
         if scope["type"] == "http" and scope["path"] == READY_PATH:
             reason = self._why_not_ready()
             respond = PlainTextResponse("ok\n") if reason is None else PlainTextResponse("no\n", 503)
-        elif scope["type"] != "lifespan" and self._refuses():
+        elif scope["type"] != "lifespan" and self._should_refuse():
             reason = self._why_not_ready()
             if reason is not None and self._needs_grant(scope):
-                respond = _refusal(scope) if scope["type"] == "http" else WebSocketClose()
+                respond = _not_ready_response(scope) if scope["type"] == "http" else WebSocketClose()
         await respond(scope, receive, send)
 
     def _needs_grant(self, scope: Scope) -> bool:
@@ -55,13 +55,13 @@ class ReadinessMiddleware:
         cookie = connection.cookies.get(sessions.cookie_name(connection))
         if not cookie:
             return False
-        person = self._people.person(cookie)
+        person = self._user_sessions.user_for_cookie(cookie)
         # Signing out needs no primary, but only an interface that knows the session can end it.
         return person is None or (person.grant_id is not None and path != sessions.SIGN_OUT)
 
 
-def _refusal(scope: Scope) -> Response:
+def _not_ready_response(scope: Scope) -> Response:
     if is_api_call(scope):
-        return unavailable("this web interface is not level with a primary").response()
-    translate = texts_of(sessions.language_of(HTTPConnection(scope)))
+        return unavailable_error("this web interface is not level with a primary").to_response()
+    translate = get_translations(sessions.preferred_language(HTTPConnection(scope)))
     return PlainTextResponse(translate("follower.behind"), 503, {"Retry-After": str(RETRY_AFTER_S)})

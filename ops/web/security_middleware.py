@@ -36,7 +36,7 @@ _HEADERS: Final = {
 }
 
 
-def guarded(app: ASGIApp, hosts: Iterable[str]) -> ASGIApp:
+def add_security_middleware(app: ASGIApp, hosts: Iterable[str]) -> ASGIApp:
     """Wrap an ASGI application in this module's middleware. `hosts` lists additional accepted host names."""
     by_name = TrustedHostMiddleware(app, [*HOSTS, *hosts], www_redirect=False)
 
@@ -72,7 +72,7 @@ class _SecurityMiddleware:
             await self._app(scope, receive, send)
             return
 
-        async def send_guarded(message: Message) -> None:
+        async def send_with_security_headers(message: Message) -> None:
             # After a 304, the client keeps the headers of its cached response.
             if message["type"] in ("http.response.start", "websocket.http.response.start") and message["status"] != 304:
                 headers = MutableHeaders(scope=message)
@@ -84,11 +84,11 @@ class _SecurityMiddleware:
             await send(message)
 
         if not is_api_call(scope) and _is_cross_site(scope):
-            await PlainTextResponse("cross-site request refused", 403)(scope, receive, send_guarded)
+            await PlainTextResponse("cross-site request refused", 403)(scope, receive, send_with_security_headers)
         elif scope["type"] == "websocket":
             await self._app(scope, receive, send)
         else:
-            await self._app(scope, limit_body(receive, BODY_BYTES_MAX), send_guarded)
+            await self._app(scope, limit_body_size(receive, BODY_BYTES_MAX), send_with_security_headers)
 
 
 def with_proxy_scheme(app: ASGIApp) -> ASGIApp:
@@ -128,7 +128,7 @@ def _is_cross_site(scope: Scope) -> bool:
     return not is_own_origin if site is None else site != "same-origin"
 
 
-def limit_body(receive: Receive, bytes_max: int) -> Receive:
+def limit_body_size(receive: Receive, bytes_max: int) -> Receive:
     """Wrap an ASGI `receive` so that it raises a 413 as soon as the body exceeds `bytes_max`."""
     received_bytes = 0
 

@@ -25,14 +25,21 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.terminal.time_zone import zone_name
-from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
+from ops.text.translations import (
+    LANGUAGES,
+    Translations,
+    format_date_and_time,
+    format_local_date,
+    format_time_of_day,
+    get_translations,
+)
 from ops.web import sessions
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants
-from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, shown
-from ops.web.security_middleware import guarded, is_api_call
-from ops.web.sessions import LOAD_ANEW, person_of
+from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
+from ops.web.security_middleware import add_security_middleware, is_api_call
+from ops.web.sessions import LOAD_ANEW, current_user
 from ops.web.shared_refreshes import SharedRefreshMiddleware
 
 HERE: Final = Path(__file__).parent
@@ -93,7 +100,9 @@ class SiteContext:
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
-        object.__setattr__(self, "templates", _templates(tuple((part.name, part.folder) for part in self.parts)))
+        object.__setattr__(
+            self, "templates", _template_environment(tuple((part.name, part.folder) for part in self.parts))
+        )
 
     def freshness(self) -> Freshness:
         """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
@@ -102,7 +111,9 @@ class SiteContext:
         return worst._replace(warnings=tuple(warning for state in states for warning in state.warnings))
 
 
-def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = ()) -> tuple[ASGIApp, LiveUpdateHub]:
+def build_asgi_app(
+    parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = ()
+) -> tuple[ASGIApp, LiveUpdateHub]:
     """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_people for part in parts if part.own_people]
@@ -110,35 +121,35 @@ def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = 
     app = Starlette(
         routes=[
             Route("/", _redirect_home),
-            Route(sessions.STATUS, _status),
-            WebSocketRoute("/vivo", _live),
-            *sessions.routes(page),
+            Route(sessions.STATUS, _serve_status),
+            WebSocketRoute("/vivo", _stream_live_updates),
+            *sessions.build_routes(render_template),
             *(route for part in parts for route in part.routes),
-            *(_static(f"/static/{part.name}", part.folder) for part in parts),
-            _static("/static", HERE),
+            *(_mount_static_files(f"/static/{part.name}", part.folder) for part in parts),
+            _mount_static_files("/static", HERE),
         ],
         middleware=[
             Middleware(sessions.LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
             Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],
         exception_handlers={
-            HTTPException: _http_error,
-            NoPrimary: _no_primary,
-            ChangeRejected: _change_rejected,
-            Exception: _server_error,
+            HTTPException: _handle_http_error,
+            NoPrimary: _handle_no_primary,
+            ChangeRejected: _handle_change_rejected,
+            Exception: _handle_server_error,
         },
         lifespan=_lifespan,
     )
     app.state.site = site
     api = next((part.api for part in parts if part.api), None)
 
-    async def pages_or_api(scope: Scope, receive: Receive, send: Send) -> None:
+    async def route_to_pages_or_api(scope: Scope, receive: Receive, send: Send) -> None:
         await (api if api and is_api_call(scope) else app)(scope, receive, send)
 
-    return guarded(pages_or_api, hosts), site.hub
+    return add_security_middleware(route_to_pages_or_api, hosts), site.hub
 
 
-def page(request: Request, template: str, status: int = 200, **values: Any) -> HTMLResponse:
+def render_template(request: Request, template: str, status: int = 200, **values: Any) -> HTMLResponse:
     """Render a template as an HTML response.
 
     In addition to `values`, the template can use:
@@ -154,57 +165,57 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
         navigation, state, place, language, here, search     used by base.html
     """
     site: SiteContext = request.app.state.site
-    texts = texts_in(request)
-    path, person = request.url.path, person_of(request)
+    texts = translations_for(request)
+    path, person = request.url.path, current_user(request)
     entries = [entry for part in site.parts for entry in part.navigation if person and entry.is_for(person)]
     enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
     current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
     common_values = {
-        "translate": texts.html, "words": texts.table, "number": texts.number,
-        "clock": clock, "day": day, "moment": moment, "zone": zone_name(),
+        "translate": texts.translate_html, "words": texts.table, "number": texts.format_number,
+        "clock": format_time_of_day, "day": format_local_date, "moment": format_date_and_time, "zone": zone_name(),
         "person": person, "asked_for": request.query_params,
-        "state": shown(site.freshness()), "place": site.hub.place,
+        "state": freshness_to_dict(site.freshness()), "place": site.hub.current_cursor,
         "navigation": [(entry, entry == current_entry) for entry in entries],
-        "language": texts.language, "languages": LANGUAGES, "here": sessions.local(request.url),
+        "language": texts.language, "languages": LANGUAGES, "here": sessions.path_and_query(request.url),
         "search": next((part.search for part in site.parts if part.search), None),
     }  # fmt: skip
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 
 
-def download(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
+def download_endpoint(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
     """Decorate an endpoint that writes a file, so that it runs in a worker process (see `ops.web.forked_workers`)."""
 
-    async def in_worker(request: Request) -> Response:
-        return await site_of(request).download_workers.respond(partial(endpoint, request))
+    async def run_in_worker(request: Request) -> Response:
+        return await get_site_context(request).download_workers.render_in_worker(partial(endpoint, request))
 
-    return in_worker
-
-
-def long_page(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
-    """Like `download`, for a page that lists or adds up a whole term."""
-
-    async def in_worker(request: Request) -> Response:
-        return await site_of(request).page_workers.respond(partial(endpoint, request))
-
-    return in_worker
+    return run_in_worker
 
 
-def site_of(request: HTTPConnection) -> SiteContext:
+def long_page_endpoint(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
+    """Like `download_endpoint`, for a page that lists or adds up a whole term."""
+
+    async def run_in_worker(request: Request) -> Response:
+        return await get_site_context(request).page_workers.render_in_worker(partial(endpoint, request))
+
+    return run_in_worker
+
+
+def get_site_context(request: HTTPConnection) -> SiteContext:
     site: SiteContext = request.app.state.site
     return site
 
 
-def texts_in(request: HTTPConnection) -> Translations:
+def translations_for(request: HTTPConnection) -> Translations:
     """Return the translations for the language that the reader selected, or else the browser's preferred one."""
-    return texts_of(sessions.language_of(request))
+    return get_translations(sessions.preferred_language(request))
 
 
-def _static(path: str, folder: Path) -> Mount:
+def _mount_static_files(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
 @cache
-def _templates(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
+def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
     """Return the template environment for these applications. It is shared, because compiling templates is slow."""
     app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
     environment = Environment(
@@ -230,7 +241,7 @@ async def _lifespan(app: Starlette) -> AsyncIterator[None]:
             await task
 
 
-async def _status(request: Request) -> Response:
+async def _serve_status(request: Request) -> Response:
     """Serve this process's status, in the format shared by all cluster processes."""
     parts: Sequence[WebApp] = request.app.state.site.parts
     read_seqs = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
@@ -242,16 +253,16 @@ async def _redirect_home(request: Request) -> Response:
     return RedirectResponse(site.parts[0].navigation[0].path, 303)
 
 
-async def _live(websocket: WebSocket) -> None:
+async def _stream_live_updates(websocket: WebSocket) -> None:
     """Stream live updates to a page, resuming from the stream position in its `from` query parameter."""
     site: SiteContext = websocket.app.state.site
-    person = person_of(websocket)
+    person = current_user(websocket)
     await websocket.accept()
     try:
         with suppress(UpdatesMissed):
-            async with aclosing(site.hub.after(websocket.query_params.get("from", ""))) as frames:
+            async with aclosing(site.hub.frames_after(websocket.query_params.get("from", ""))) as frames:
                 async for frame in frames:
-                    if person is None or not site.people.lasts(person):
+                    if person is None or not site.people.is_session_valid(person):
                         break
                     await websocket.send_text(frame)
         await websocket.close(LOAD_ANEW)
@@ -259,26 +270,28 @@ async def _live(websocket: WebSocket) -> None:
         pass
 
 
-def error_page(request: Request, error: HTTPException, template: str = "refusal.html", **values: Any) -> Response:
+def render_error_page(
+    request: Request, error: HTTPException, template: str = "refusal.html", **values: Any
+) -> Response:
     """Render the error page for an HTTPException, with its `detail` if that is a custom message."""
     status = error.status_code if error.status_code in (403, 404, 405, 413, 503) else 400
     custom = error.detail if error.detail != HTTPException(error.status_code).detail else None
-    return page(request, template, error.status_code, reason=f"refusal.{status}", sentence=custom, **values)
+    return render_template(request, template, error.status_code, reason=f"refusal.{status}", sentence=custom, **values)
 
 
-async def _http_error(request: Request, error: Exception) -> Response:
+async def _handle_http_error(request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
-    return error_page(request, error)
+    return render_error_page(request, error)
 
 
-async def _no_primary(request: Request, _error: Exception) -> Response:
-    return error_page(request, HTTPException(503, texts_in(request)("access.no_primary")))
+async def _handle_no_primary(request: Request, _error: Exception) -> Response:
+    return render_error_page(request, HTTPException(503, translations_for(request)("access.no_primary")))
 
 
-async def _change_rejected(request: Request, error: Exception) -> Response:
-    return error_page(request, HTTPException(409, str(error)))
+async def _handle_change_rejected(request: Request, error: Exception) -> Response:
+    return render_error_page(request, HTTPException(409, str(error)))
 
 
-async def _server_error(request: Request, _error: Exception) -> Response:
+async def _handle_server_error(request: Request, _error: Exception) -> Response:
     """Render the error page for an unhandled exception. The traceback goes to the log."""
-    return page(request, "refusal.html", 500, reason="refusal.500", sentence=None)
+    return render_template(request, "refusal.html", 500, reason="refusal.500", sentence=None)

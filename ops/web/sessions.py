@@ -16,10 +16,10 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket
 
 from ops.cluster.grants.model import LINK, SESSION_DAYS, GrantRefused, NoPrimary
-from ops.cluster.sign_in_codes import hash_of
-from ops.text.translations import LANGUAGES, texts_of, wanted_language
+from ops.cluster.sign_in_codes import hash_sign_in_code
+from ops.text.translations import LANGUAGES, get_translations, negotiate_language
 from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
-from ops.web.forms import form_of
+from ops.web.forms import read_form
 from ops.web.security_middleware import is_from_proxy
 
 SIGN_IN: Final = "/entrar"
@@ -54,7 +54,7 @@ class LoginRequiredMiddleware:
     def __init__(self, app: ASGIApp, people: UserSessions, exempt_prefixes: Sequence[str] = ()) -> None:
         """Wrap `app`. `exempt_prefixes` lists path prefixes under which an application does its own authentication."""
         self._app = app
-        self._people = people
+        self._user_sessions = people
         self._exempt_prefixes = tuple(exempt_prefixes)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -62,20 +62,24 @@ class LoginRequiredMiddleware:
             await self._app(scope, receive, send)
             return
         connection = HTTPConnection(scope)
-        connection.state.people = self._people
-        connection.state.person = person = self._person(connection)
+        connection.state.people = self._user_sessions
+        connection.state.person = person = self._authenticate(connection)
         path = scope["path"]  # what the router matches; `connection.url` also depends on the Host header
-        if _is_public(path) or f"{path}/".startswith(self._exempt_prefixes):
+        if _is_public_path(path) or f"{path}/".startswith(self._exempt_prefixes):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
-            await (self._app(scope, receive, send) if person else turn_away(WebSocket(scope, receive, send), LOAD_ANEW))
-        elif self._needs_unread_log(connection, person):
-            text = texts_of(language_of(connection))("session.starting")
+            await (
+                self._app(scope, receive, send)
+                if person
+                else reject_websocket(WebSocket(scope, receive, send), LOAD_ANEW)
+            )
+        elif self._depends_on_unread_log(connection, person):
+            text = get_translations(preferred_language(connection))("session.starting")
             await PlainTextResponse(text, 503, {"Retry-After": "2", "Refresh": "2"})(scope, receive, send)
         elif person is None:
             await _redirect_to_sign_in(connection)(scope, receive, send)
         else:
-            grants = self._people.grants
+            grants = self._user_sessions.grants
             if scope["method"] == "POST" and person.grant is not None and grants.is_unlogged(person.grant):
                 await run_in_threadpool(grants.copy_to_log, person.grant)
             try:
@@ -85,24 +89,26 @@ class LoginRequiredMiddleware:
                 response.delete_cookie(cookie_name(connection))
                 await response(scope, receive, send)
 
-    def _needs_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
+    def _depends_on_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
         """Return whether the part of the log that has not been read since startup may begin or end the session."""
-        log = self._people.grants.log
+        log = self._user_sessions.grants.log
         if log.is_complete() or (person is not None and (person.grant is None or not log.is_active)):
             return False
-        return self._people.is_link_cookie(connection.cookies.get(cookie_name(connection), ""))
+        return self._user_sessions.is_link_cookie(connection.cookies.get(cookie_name(connection), ""))
 
-    def _person(self, connection: HTTPConnection) -> SignedInUser | None:
+    def _authenticate(self, connection: HTTPConnection) -> SignedInUser | None:
         name = connection.headers.get(USER_HEADER)
         if name and is_from_proxy(connection.scope):
-            return self._people.named(_decode_header(name))
-        return self._people.person(connection.cookies.get(cookie_name(connection), ""))
+            return self._user_sessions.user_for_proxy_name(_decode_header(name))
+        return self._user_sessions.user_for_cookie(connection.cookies.get(cookie_name(connection), ""))
 
 
 def _redirect_to_sign_in(connection: HTTPConnection) -> Response:
     is_form = connection.scope["method"] == "POST"
     return_url = URL(connection.headers.get("referer", "/")) if is_form else connection.url
-    return RedirectResponse(f"{SIGN_IN}?to={quote(local(return_url), safe='/')}{'&' + UNSENT if is_form else ''}", 303)
+    return RedirectResponse(
+        f"{SIGN_IN}?to={quote(path_and_query(return_url), safe='/')}{'&' + UNSENT if is_form else ''}", 303
+    )
 
 
 def _decode_header(value: str) -> str:
@@ -113,30 +119,30 @@ def _decode_header(value: str) -> str:
         return value
 
 
-def person_of(connection: HTTPConnection) -> SignedInUser | None:
+def current_user(connection: HTTPConnection) -> SignedInUser | None:
     """Return the signed-in person. It is never None on routes that require a session."""
     person: SignedInUser | None = getattr(connection.state, "person", None)
     return person
 
 
-async def turn_away(websocket: WebSocket, code: int) -> None:
+async def reject_websocket(websocket: WebSocket, code: int) -> None:
     """Accept a WebSocket and close it with `code`. Browsers do not see the code unless it is accepted first."""
     await websocket.accept()
     await websocket.close(code)
 
 
-def language_of(request: HTTPConnection) -> str:
+def preferred_language(request: HTTPConnection) -> str:
     """Return the language that the reader selected, or else the browser's preferred one among LANGUAGES."""
     language = request.cookies.get(_LANGUAGE_COOKIE)
-    return language if language in LANGUAGES else wanted_language(request.headers.get("accept-language", ""))
+    return language if language in LANGUAGES else negotiate_language(request.headers.get("accept-language", ""))
 
 
-def routes(page: Page) -> Sequence[BaseRoute]:
+def build_routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
     def render_form(request: Request, status: int, next_url: str, code: str = "", **values: Any) -> Response:
         people: UserSessions = request.state.people
-        values = {"error": None, "link_command": people.link_command} | values
+        values = {"error": None, "link_command": people.sign_in_link_command} | values
         return page(request, "sign_in.html", status, to=next_url, typed=code, **values)
 
     async def show_form(request: Request) -> Response:
@@ -146,14 +152,14 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         return Response(status_code=204)
 
     async def sign_in(request: Request) -> Response:
-        form = await form_of(request)
+        form = await read_form(request)
         people: UserSessions = request.state.people
         next_url = str(form.get("to", "/"))
         code = str(form.get("code", ""))
-        response = RedirectResponse(_safe_redirect(next_url), 303)
-        if (person := person_of(request)) is not None and person.code_hash == hash_of(code):
+        response = RedirectResponse(_safe_redirect_target(next_url), 303)
+        if (person := current_user(request)) is not None and person.code_hash == hash_sign_in_code(code):
             return response  # the link is the only address that some people have
-        link = people.grants.find(LINK, hash_of(code))
+        link = people.grants.find(LINK, hash_sign_in_code(code))
         if link is not None and link.used_us is None and "automatico" in form:
             # Mail scanners run a page's scripts, but press no buttons.
             return render_form(request, 200, next_url, code, invited=link.name)
@@ -172,7 +178,7 @@ def routes(page: Page) -> Sequence[BaseRoute]:
     async def sign_out(request: Request) -> Response:
         people: UserSessions = request.state.people
         cookie, is_shared = request.cookies.get(cookie_name(request), ""), True
-        if (person := people.person(cookie)) is not None:
+        if (person := people.user_for_cookie(cookie)) is not None:
             with suppress(GrantRefused):  # the session has ended already
                 is_shared = await run_in_threadpool(people.sign_out, person, cookie)
         response = RedirectResponse(SIGN_IN if is_shared else f"{SIGN_IN}?{LOCAL_ONLY}", 303)
@@ -184,18 +190,18 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         Route(LASTS, check_session),
         Route(SIGN_IN, sign_in, methods=["POST"]),
         Route(SIGN_OUT, sign_out, methods=["POST"]),
-        Route(LANGUAGE, choose_language, methods=["POST"]),
+        Route(LANGUAGE, set_language_cookie, methods=["POST"]),
     ]
 
 
-async def choose_language(request: Request) -> Response:
-    form = await form_of(request)
-    response = RedirectResponse(_safe_redirect(str(form.get("to", "/"))), 303)
+async def set_language_cookie(request: Request) -> Response:
+    form = await read_form(request)
+    response = RedirectResponse(_safe_redirect_target(str(form.get("to", "/"))), 303)
     set_cookie(request, response, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
     return response
 
 
-def _is_public(path: str) -> bool:
+def _is_public_path(path: str) -> bool:
     return path in (SIGN_IN, SIGN_OUT, LANGUAGE, STATUS) or path.startswith("/static/")
 
 
@@ -213,11 +219,11 @@ def set_cookie(request: Request, response: Response, name: str, value: str, max_
     response.set_cookie(name, value, max_age=max_age_s, path=path, httponly=True, samesite="lax", secure=is_secure)
 
 
-def local(url: URL) -> str:
+def path_and_query(url: URL) -> str:
     """Return the path and query of a URL."""
     return f"{url.path}?{url.query}" if url.query else url.path
 
 
-def _safe_redirect(path: str) -> str:
+def _safe_redirect_target(path: str) -> str:
     """Return `path` if it is a local redirect target, or else `/`. `//host` and `/\\host` would leave this site."""
     return path if path.startswith("/") and path[1:2] not in ("/", "\\") and path.isprintable() else "/"

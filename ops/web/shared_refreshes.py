@@ -18,7 +18,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from nodes.rooms.principals import Principal
 from ops.web.authentication import SignedInUser
 from ops.web.live_updates import LiveUpdateHub
-from ops.web.sessions import language_of, person_of
+from ops.web.sessions import current_user, preferred_language
 
 REFRESH_HEADER: Final = "Aulario-Refresh"
 """Sent by live.js, which uses only the live elements of the response."""
@@ -46,40 +46,40 @@ class SharedRefreshMiddleware:
 
     def __init__(self, app: ASGIApp, hub: LiveUpdateHub, exempt_prefixes: Sequence[str] = ()) -> None:
         """Wrap `app`. `exempt_prefixes` lists path prefixes with their own authentication, which are never shared."""
-        self._app, self._hub, self._exempt_prefixes = app, hub, tuple(exempt_prefixes)
-        self._renderings: dict[_RenderingKey, asyncio.Task[list[Message]]] = {}
+        self._app, self._live_update_hub, self._exempt_prefixes = app, hub, tuple(exempt_prefixes)
+        self._render_tasks: dict[_RenderingKey, asyncio.Task[list[Message]]] = {}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        view = self._view_of(scope)
-        if view is None or (view not in self._renderings and len(self._renderings) >= VIEWS_MAX):
+        view = self._shareable_view(scope)
+        if view is None or (view not in self._render_tasks and len(self._render_tasks) >= VIEWS_MAX):
             await self._app(scope, receive, send)
             return
-        if view not in self._renderings:
-            task = self._renderings[view] = asyncio.create_task(self._render(scope, view))
-            task.add_done_callback(lambda _: task.get_loop().call_later(KEPT_S, self._renderings.pop, view))
-        for message in await asyncio.shield(self._renderings[view]):
+        if view not in self._render_tasks:
+            task = self._render_tasks[view] = asyncio.create_task(self._render_view(scope, view))
+            task.add_done_callback(lambda _: task.get_loop().call_later(KEPT_S, self._render_tasks.pop, view))
+        for message in await asyncio.shield(self._render_tasks[view]):
             await send(dict(message))  # outer middleware replaces the headers
 
-    def _view_of(self, scope: Scope) -> _RenderingKey | None:
+    def _shareable_view(self, scope: Scope) -> _RenderingKey | None:
         """Return what a request shows, or None if it must not be shared."""
         if scope["type"] != "http" or scope["method"] != "GET" or REFRESH_HEADER not in Headers(scope=scope):
             return None
         request = HTTPConnection(scope)
-        if (person := person_of(request)) is None or scope["path"].startswith(self._exempt_prefixes):
+        if (person := current_user(request)) is None or scope["path"].startswith(self._exempt_prefixes):
             return None
         return _RenderingKey(
-            self._hub.version, scope["scheme"], request.headers.get("host", ""), scope["path"], scope["query_string"],
-            language_of(request), person.speaks_as,
+            self._live_update_hub.version, scope["scheme"], request.headers.get("host", ""), scope["path"], scope["query_string"],
+            preferred_language(request), person.speaks_as,
         )  # fmt: skip
 
-    async def _render(self, scope: Scope, view: _RenderingKey) -> list[Message]:
+    async def _render_view(self, scope: Scope, view: _RenderingKey) -> list[Message]:
         headers = Headers({"host": view.host, "accept-language": view.language, REFRESH_HEADER: "1"}).raw
         state = {"people": scope["state"]["people"], "person": SignedInUser(None, "", view.principals, "-")}
         messages: list[Message] = []
 
-        async def collect(message: Message) -> None:
+        async def collect_message(message: Message) -> None:
             messages.append(message)
 
         # A rendering outlives the viewer who started it, so it never receives a disconnect.
-        await self._app({**scope, "headers": headers, "state": state}, asyncio.Queue[Message]().get, collect)
+        await self._app({**scope, "headers": headers, "state": state}, asyncio.Queue[Message]().get, collect_message)
         return messages

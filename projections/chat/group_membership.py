@@ -134,7 +134,7 @@ class GroupRegistry:
             case CreateGroup(group):
                 if group in self.groups:
                     return _DONE
-                return GroupCreated(group) if len(self.groups) < GROUPS_MAX else _limit_reached(f"{GROUPS_MAX} groups")
+                return GroupCreated(group) if len(self.groups) < GROUPS_MAX else _limit_refusal(f"{GROUPS_MAX} groups")
             case DestroyGroup(group):
                 return self._destroy_group(group)
             case CreateUser(user, groups):
@@ -156,7 +156,7 @@ class GroupRegistry:
         if group not in self.groups:
             return _DONE
         stranded_user = min((user for user in self.groups[group] if len(self.users[user]) == 1), default=None)
-        return GroupDestroyed(group) if stranded_user is None else _last_group(stranded_user, group)
+        return GroupDestroyed(group) if stranded_user is None else _last_group_refusal(stranded_user, group)
 
     def _join(self, user: str, group: str) -> Record | RegistryAnswer:
         if refusal := self._refuse_unknown(user, [group]):
@@ -164,7 +164,7 @@ class GroupRegistry:
         if group in self.users[user]:
             return _DONE
         if len(self.users[user]) >= GROUPS_OF_USER_MAX:
-            return _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
+            return _limit_refusal(f"{GROUPS_OF_USER_MAX} groups per user")
         return Joined(user, group)
 
     def _leave(self, user: str, group: str) -> Record | RegistryAnswer:
@@ -172,7 +172,7 @@ class GroupRegistry:
             return refusal
         if group not in self.users[user]:
             return _DONE
-        return Left(user, group) if len(self.users[user]) > 1 else _last_group(user, group)
+        return Left(user, group) if len(self.users[user]) > 1 else _last_group_refusal(user, group)
 
     def _create_user(self, user: str, groups: tuple[str, ...]) -> Record | RegistryAnswer:
         current_groups = self.users.get(user)
@@ -185,8 +185,8 @@ class GroupRegistry:
         if not groups:
             return RegistryAnswer(LAST_GROUP, f"user {user} must belong to at least one group")
         if len(groups) > GROUPS_OF_USER_MAX:
-            return _limit_reached(f"{GROUPS_OF_USER_MAX} groups per user")
-        return UserCreated(user, groups) if len(self.users) < USERS_MAX else _limit_reached(f"{USERS_MAX} users")
+            return _limit_refusal(f"{GROUPS_OF_USER_MAX} groups per user")
+        return UserCreated(user, groups) if len(self.users) < USERS_MAX else _limit_refusal(f"{USERS_MAX} users")
 
     def _refuse_unknown(self, user: str | None, groups: Iterable[str]) -> RegistryAnswer | None:
         if user is not None and user not in self.users:
@@ -245,9 +245,9 @@ class GroupRegistry:
             self.record(EpochBegun(epoch, incarnation))
 
 
-def _limit_reached(limit: str) -> RegistryAnswer:
+def _limit_refusal(limit: str) -> RegistryAnswer:
     return RegistryAnswer(FULL, f"limit of {limit} reached")
 
 
-def _last_group(user: str, group: str) -> RegistryAnswer:
+def _last_group_refusal(user: str, group: str) -> RegistryAnswer:
     return RegistryAnswer(LAST_GROUP, f"{group!r} is the only group of user {user}; add them to another group first")

@@ -115,7 +115,7 @@ class Reserve(NamedTuple):
     default_term: bool = False
     by_name: bool = False
 
-    def asks_like(self, other: Reserve | None) -> bool:
+    def is_same_request(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
         if other is None or self[:_FIT_INDEX] != other[:_FIT_INDEX]:
             return False
@@ -244,7 +244,7 @@ class PlacementChange(NamedTuple):
     hours: Hours = ()
     weeks: Weeks = 0
 
-    def simplified(self) -> Change | PlacementChange:
+    def as_simple_change(self) -> Change | PlacementChange:
         """Return the equivalent `Change` if there is one."""
         return self if self.hours or self.weeks or not self.room else Change(*self[:4])
 
@@ -342,9 +342,9 @@ class CorrectPlacements(NamedTuple):
     since_minute: int = 0
 
     @property
-    def is_plain(self) -> bool:
+    def is_simple_correction(self) -> bool:
         """Whether it uses nothing that `Correct` lacks."""
-        changes = (PlacementChange(*change).simplified() for change in self.changes)
+        changes = (PlacementChange(*change).as_simple_change() for change in self.changes)
         is_whole = self.at is None and all(isinstance(change, Change) for change in changes)
         has_days = self.since or self.first or self.last
         return is_whole and not (has_days or self.amendments or self.allow_unplaced or self.closures or self.dismisses)

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.periods import NEVER, Times
-from projections.rooms.domain.placements import Move, Placements, move_during, moved, rescheduled
+from projections.rooms.domain.placements import Move, Placements, apply_moves, move_during, reschedule_placements
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import Amended, Corrected, PlacementMoved
 
@@ -36,13 +36,13 @@ def allocations_after(
         requirements = old_requirements
         if (amendment := amendments.get(key)) is not None:
             requirements = amendment.applied_to(old_requirements)
-            placements = rescheduled(placements, old_requirements.times, requirements.times)
+            placements = reschedule_placements(placements, old_requirements.times, requirements.times)
         moves = []
         for _, _, room, destination, hours, weeks, as_lab in changes.get(key, ()):
             times = Times.during([(hours, weeks)]) if hours or weeks else scope
             move = move_during(placements, requirements.times, room, destination, times)
             moves.append(move._replace(as_lab=as_lab) if room is None else move)
-        allocations[key] = CorrectedAllocation(requirements, moved(placements, moves), tuple(moves))
+        allocations[key] = CorrectedAllocation(requirements, apply_moves(placements, moves), tuple(moves))
     return allocations
 
 

@@ -81,22 +81,22 @@ class RoomsMachine:
     def _decide(self, command: Any, now_us: int) -> Decision:
         match command:
             case Reserve():
-                return reserve.reserve(self.inventory, self.settings, command, now_us)
+                return reserve.decide_reserve(self.inventory, self.settings, command, now_us)
             case Answer():
-                return reserve.answer(self.inventory, command, now_us)
+                return reserve.decide_answer(self.inventory, command, now_us)
             case Release():
                 today = (
                     self.settings.today(now_us) if self.settings.today and (command.since or command.first) else None
                 )
-                return administration.release(self.inventory, command, today)
+                return administration.decide_release(self.inventory, command, today)
             case Reinstate():
-                return reinstatement.reinstate(self.inventory, self.settings.bounds, command)
+                return reinstatement.decide_reinstatement(self.inventory, self.settings.bounds, command)
             case CloseTerm():
                 return administration.close_term(self.inventory, command)
             case OpenTerm():
                 return open_term.open_term(self.inventory, self.settings, command)
             case Correct() | CorrectPlacements():
-                return corrections.correct(self.inventory, self.settings, command)
+                return corrections.decide_correction(self.inventory, self.settings, command)
             case SetTermDates():
                 return term_dates.set_term_dates(self.inventory, self.settings, command)
             case ChangeDirectory():
@@ -107,11 +107,11 @@ class RoomsMachine:
 
     def evolve(self, event: Event, seq: int, ts_us: int) -> None:
         """Apply an event to the state, asserting that no room is lost or allocated twice (requirement A14)."""
-        self.inventory.record(event, seq, ts_us)
+        self.inventory.apply_event(event, seq, ts_us)
 
     def evolve_pair(self, first: Event, second: Event, seq: int, _ts_us: int) -> bool:
         """Apply a proposal and its immediate confirmation in one step. See `es.machine.get_evolve_pair`."""
-        return self.inventory.record_pair(first, second, seq)
+        return self.inventory.apply_event_pair(first, second, seq)
 
     def next_deadline(self) -> int | None:
         """Return the log time (µs) at which the next unanswered proposal expires, or None."""
@@ -119,7 +119,7 @@ class RoomsMachine:
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
         """Return up to `events_max` Expired events for overdue proposals, earliest deadline first (requirement A9)."""
-        return [reserve.expiry_of(hold) for hold in self.inventory.holds.due(now_us, events_max)]
+        return [reserve.expiry_event(hold) for hold in self.inventory.holds.overdue_holds(now_us, events_max)]
 
     def extend(self, by_us: int) -> None:
         """Postpone the deadlines of all pending proposals by `by_us` after a server outage (replication rule R13)."""

@@ -181,7 +181,7 @@ def test_12_content_filter_saves_the_most_deliveries_when_following_one_user() -
 
     def count_unwanted(topics: list[str], is_wanted: Any) -> int:
         hub: SubscriptionHub[str] = SubscriptionHub()
-        hub.follow(log_with_users({"reader": topics, "other": groups}))
+        hub.apply_batches(log_with_users({"reader": topics, "other": groups}))
         hub.login(Principal("user", "reader"), "reader", Encoding.JSON, 0, again=False)
         assert len([*hub.deliveries()]) == 1, "the reader's own presence notice"
         count = 0

@@ -22,8 +22,8 @@ from nodes.chat.quorum_client import STORES, QuorumClient
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.status_polling import fetch_status
-from ops.config.directory import prepare
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port
 from projections.chat.group_membership import CreateGroup, Join, Leave
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until
 from tests.process.running_cluster import aulario, environ, wait_for
@@ -35,7 +35,7 @@ from tests.waiting import WITHIN_S
 def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A rooms cluster that is configured but not started, which is enough to build a user's page URL."""
     directory = tmp_path_factory.mktemp("campus")
-    prepare(directory, base_port=free_base_port(BASE_PORTS), faculties=1, overrides={})
+    prepare_cluster(directory, base_port=find_free_base_port(BASE_PORTS), faculties=1, overrides={})
     return directory
 
 

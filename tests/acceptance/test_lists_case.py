@@ -7,7 +7,7 @@ import socket
 from dataclasses import replace
 from pathlib import Path
 
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
 
 
@@ -57,7 +57,9 @@ def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
         unused_socket.bind(("127.0.0.1", 0))
         config, broken_config = running.config, tmp_path / "aulario.toml"
         unreachable_faculty = replace(config.faculty(2), endpoint=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}")
-        broken_config.write_text(render(replace(config, faculties=(config.faculty(1), unreachable_faculty)), tmp_path))
+        broken_config.write_text(
+            render_toml(replace(config, faculties=(config.faculty(1), unreachable_faculty)), tmp_path)
+        )
         with spawn(*command, "--config", broken_config, stderr=tmp_path / "stderr") as first_run:
             try:
                 wait_for(lambda: count_allocations() >= 20, "some are allocated")

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.rooms.key_provisioning import ensure_keys
 from ops.lab.drills.tcp_relay import TcpRelay
 from tests.process.running_cluster import RunningCluster, wait_for
@@ -32,11 +32,11 @@ class Outage:
     def cut(self) -> None:
         """Block traffic in both directions."""
         for relay in self._all:
-            relay.cut()
+            relay.disconnect_and_refuse()
 
     def restore(self) -> None:
         for relay in self._all:
-            relay.restore()
+            relay.resume_forwarding()
 
 
 def _relay(stack: ExitStack, endpoint: str) -> tuple[TcpRelay, str]:
@@ -77,7 +77,7 @@ def outage(request: pytest.FixtureRequest, running: RunningCluster, tmp_path: Pa
         path = tmp_path / "relayed.toml"
         relayed_config = replace(config, faculties=(faculty,))
         ensure_keys(relayed_config)
-        path.write_text(render(relayed_config, tmp_path))
+        path.write_text(render_toml(relayed_config, tmp_path))
         running.start_process("faculty", number, "--config", path)
         wait_for(lambda: running.wait_alive(faculty.http)["follows"] == running.active()["name"], "the faculty follows")
         yield Outage(faculty, requests, heartbeats)
@@ -95,7 +95,7 @@ def test_cp10_lost_answer_and_outage_still_give_exactly_one_allocation(
     data_dir = Path(running.active()["data"])
     transaction_id = new_id()
     for relay in outage.requests:
-        relay.mute_after(lost_after.encode())
+        relay.drop_replies_after(lost_after.encode())
     program = clients.req(outage.faculty.endpoint)
     program.send({"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term,
                   "transaction_id": transaction_id})  # fmt: skip

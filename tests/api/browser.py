@@ -6,7 +6,7 @@ import re
 from html import unescape
 from urllib.parse import urlencode
 
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import create_sign_in_code
 
 LINKS = "/sistema/accesos"
 
@@ -15,7 +15,7 @@ class Browser:
     def __init__(self, api, principal="", code=None):
         self._api = api
         self.headers = {"Origin": api.url, "Content-Type": "application/x-www-form-urlencoded", "Accept-Language": "en"}
-        signed_in = self.post("/entrar", code=code or new_code(api.directory, principal))
+        signed_in = self.post("/entrar", code=code or create_sign_in_code(api.directory, principal))
         self.cookie = signed_in.headers["Set-Cookie"]
         self.headers["Cookie"] = self.cookie.partition(";")[0]
 

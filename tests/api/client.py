@@ -15,7 +15,7 @@ from uuid import uuid4
 from nodes.keys.principals import principal
 from nodes.rooms.principals import KINDS
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import listen_port, page_url
+from ops.config.web_address import web_base_url, web_port
 from tests.api.tokens import Tokens
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
 
@@ -40,7 +40,7 @@ class Api:
         self.cluster, self.directory = running, running.directory
         self._repeats_after_503 = repeats_after_503
         config = running.config
-        self.port, self.url = listen_port(config), page_url(config)
+        self.port, self.url = web_port(config), web_base_url(config)
         self.tokens = Tokens(config, self.directory)
         self.reader = self.token("auditor:local")
 

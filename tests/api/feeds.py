@@ -1,16 +1,16 @@
 """The calendar feeds of a cluster, whether it is running or not."""
 
-from ops.cluster.grants.commands import open_store
+from ops.cluster.grants.commands import open_grant_store
 from ops.cluster.grants.model import FEED, hash_secret
 from ops.config.directory import config_in_force
 
 
 def grants_of(directory):
-    return open_store(config_in_force(directory), directory)
+    return open_grant_store(config_in_force(directory), directory)
 
 
 def list_feeds(directory):
-    return grants_of(directory).all(FEED)
+    return grants_of(directory).list_valid_grants(FEED)
 
 
 def find_feed(directory, code):

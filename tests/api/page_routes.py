@@ -16,12 +16,12 @@ PARAMETER = re.compile(r"\{(\w+)(?::\w+)?\}")
 
 def page_routes(directory):
     config = config_in_force(directory)
-    return routes_of(process._parts(directory, config, LogFollower(config)))
+    return routes_of(process._build_apps(directory, config, LogFollower(config)))
 
 
 def routes_of(parts):
     """Return the method and path of every HTTP route outside /api."""
-    routes = [*sessions.routes(server.page), *(route for part in parts for route in part.routes)]
+    routes = [*sessions.build_routes(server.render_template), *(route for part in parts for route in part.routes)]
     return sorted(
         {(method, route.path) for route in routes if isinstance(route, Route) for method in route.methods - {"HEAD"}}
     )

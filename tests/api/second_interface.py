@@ -6,8 +6,8 @@ from copy import copy
 
 import pytest
 
-from ops.config.web_address import local_interface
-from ops.lab.scratch_directory import free_base_port
+from ops.config.web_address import local_web_interface
+from ops.lab.scratch_directory import find_free_base_port
 from ops.web.rooms.live.log_follower import LogFollower
 from tests.process.running_cluster import wait_for
 from tests.web.in_process import web_server
@@ -16,8 +16,8 @@ from tests.web.in_process import web_server
 @contextmanager
 def second_interface(api, directory):
     """Run the interface of server b, and yield a client of it."""
-    config, port = api.cluster.config, free_base_port()
-    interface = local_interface(config)._replace(name="b", port=port, http=f"http://127.0.0.1:{port + 1}")
+    config, port = api.cluster.config, find_free_base_port()
+    interface = local_web_interface(config)._replace(name="b", port=port, http=f"http://127.0.0.1:{port + 1}")
     other = copy(api)
     other.directory, other.port, other.url = directory, port, interface.url
     with web_server(directory, config, interface):

@@ -12,8 +12,8 @@ import pytest
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import principal
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
-from ops.web.authentication import signer_of
+from ops.lab.scratch_directory import find_free_base_port
+from ops.web.authentication import load_cookie_signer
 from tests.api.browser import Browser
 from tests.api.client import Api
 from tests.api.conftest import DEFAULT_SETTINGS
@@ -35,7 +35,9 @@ def running(directory):
 
 @pytest.fixture
 def directory(tmp_path):
-    assert aulario("init", "--dir", tmp_path / "c", "--faculties", 2, "--base-port", free_base_port()).returncode == 0
+    assert (
+        aulario("init", "--dir", tmp_path / "c", "--faculties", 2, "--base-port", find_free_base_port()).returncode == 0
+    )
     return tmp_path / "c"
 
 
@@ -69,7 +71,7 @@ def test_released_grants_keep_working_move_into_the_log_and_stay_revoked(directo
     write_released_file(directory, "invitations", "0123456789ABCDEF", name="Eva", **owner)
     used_link = write_released_file(directory, "invitations", "FEDCBA9876543210", name="Ana%20%C3%91", **owner)
     used_link.with_suffix(".used").touch()
-    cookie = signer_of(directory, "invitation").dumps(used_link.name)
+    cookie = load_cookie_signer(directory, "invitation").dumps(used_link.name)
     shutil.copytree(directory / "web", tmp_path / "stale")
 
     def statuses(api):
@@ -86,7 +88,7 @@ def test_released_grants_keep_working_move_into_the_log_and_stay_revoked(directo
         assert Browser(other).post("/entrar", code="FEDC-BA98-7654-3210").status == 403
 
         grants = grants_of(directory)
-        assert grants.revoke([grant for grant in grants.all() if not grant.name.startswith("test-")])
+        assert grants.revoke([grant for grant in grants.list_valid_grants() if not grant.name.startswith("test-")])
         wait_until_forwarded(directory)
         shutil.copytree(tmp_path / "stale", directory / "web", dirs_exist_ok=True)
         assert statuses(api) == (303, 401, 404)
@@ -103,7 +105,7 @@ def test_changes_on_a_stopped_cluster_apply_here_at_once_and_are_forwarded_later
     assert ONLY_HERE in created.stderr
     assert ONLY_HERE in run(directory, "web", "token", "revoke", "old").stderr
     assert ONLY_HERE in run(directory, "keys", "revoke", "operator:ana").stderr
-    assert [token.name for token in grants_of(directory).all() if token.keys][1:] == ["new"]
+    assert [token.name for token in grants_of(directory).list_valid_grants() if token.keys][1:] == ["new"]
 
     tokens = created.stdout.strip(), old_token, token_of_key
     with running(directory) as api, second_interface(api, tmp_path / "b") as other:
@@ -140,7 +142,7 @@ def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_
     output = run(restored, "restore", tmp_path / "backup", "--at", moment).stdout
     assert "session Ana" in output and "token new signs" in output
     assert [room for room in ("C01", "C02", "C03", "C04") if room in output] == ["C01", "C04"]
-    assert [grant.name for grant in grants_of(restored).all()] == ["B01-C01", "B01-C04"]
+    assert [grant.name for grant in grants_of(restored).list_valid_grants()] == ["B01-C01", "B01-C04"]
     with running(restored) as api:
         assert [api.send("GET", feed).status for feed in feeds] == [200, 404, 404, 200]
         assert (api.call("GET", "/rooms", token=token).status, session_status(api, cookie)) == (401, 303)

@@ -82,7 +82,7 @@ def test_a_body_that_never_arrives_is_not_awaited_forever(monkeypatch):
     monkeypatch.setattr(dispatcher, "BODY_WITHIN_S", 0.01)
     request = Request({"type": "http", "headers": [(b"content-length", b"2")]}, asyncio.Event().wait)
     with pytest.raises(ApiError, match="did not arrive"):
-        asyncio.run(asyncio.wait_for(dispatcher._content(request), WITHIN_S))
+        asyncio.run(asyncio.wait_for(dispatcher._read_body(request), WITHIN_S))
 
 
 def test_matching_etag_gets_304_without_a_body(api):

@@ -12,7 +12,7 @@ from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
 from ops.web.api.writing.section_import_job import SectionImport
-from ops.web.api.writing.section_list_parser import Section, parse_list
+from ops.web.api.writing.section_list_parser import Section, parse_section_list
 from ops.web.rooms.live.log_follower import LogFollower
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S
@@ -40,9 +40,11 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
         table.writerows(rows)
     faculties = api.cluster.config.faculty_names()
     from_file = read_requests(file.read_bytes(), writer.term, faculties)
-    from_rows = parse_list([Section(**fields) for fields in rows], writer.term, faculties, TermDetails()).parsed_file
+    from_rows = parse_section_list(
+        [Section(**fields) for fields in rows], writer.term, faculties, TermDetails()
+    ).parsed_file
     assert [request[1:7] for request in from_rows.requests] == [
-        request[1:7] for request in from_file.with_combined(from_file.combinable).requests
+        request[1:7] for request in from_file.with_combined_sections(from_file.combinable).requests
     ]  # fmt: skip
     printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
     by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}
@@ -118,14 +120,14 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
 
 
 def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_import(writer, monkeypatch):
-    plan = SectionImport._plan
+    plan = SectionImport._plan_import
 
     async def plan_and_lose_a_room(section_import, job):
         preview = await plan(section_import, job)
         await asyncio.to_thread(writer.request, "first", wishes=["A-1"], hours=["MO 08:00-12:00"])
         return preview
 
-    monkeypatch.setattr(SectionImport, "_plan", plan_and_lose_a_room)
+    monkeypatch.setattr(SectionImport, "_plan_import", plan_and_lose_a_room)
     rows = [
         row("Algebra", "Mo 8-10", wishes="A-1"), row("Biology", "Mo 10-12", wishes="A-1, A-3"),
         row("Chemistry", "Mo 10-12", 50),
@@ -135,7 +137,7 @@ def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_impo
 
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
 def test_rows_with_unparseable_times_create_no_requests(hours):
-    parsed = parse_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
+    parsed = parse_section_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
     assert not parsed.parsed_file.requests and len(parsed.parsed_file.left_out) == len(hours)
 
 
@@ -153,7 +155,7 @@ def test_identical_calls_share_one_running_import_and_at_most_four_imports_run(m
 
             section_import = SimpleNamespace(term=term, faculty_ids={faculty_id}, is_preview=False, run=run)
             try:
-                return await imports.result(key, section_import)
+                return await imports.start_and_wait(key, section_import)
             except ApiError as error:
                 return error.problem.detail.partition(";")[0]
 
@@ -181,7 +183,7 @@ def test_repeated_import_runs_again_if_another_list_was_imported_in_between(monk
                 await finish.wait()
                 applied.append(key)
 
-            await imports.result(key, SimpleNamespace(term="t", faculty_ids={1}, is_preview=False, run=run))
+            await imports.start_and_wait(key, SimpleNamespace(term="t", faculty_ids={1}, is_preview=False, run=run))
 
         monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0.01)
         for key in ("first", "second"):

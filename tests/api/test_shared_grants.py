@@ -14,8 +14,8 @@ import pytest
 from nodes.keys.key_management import allow_key, rotate_keys
 from nodes.keys.secret_keys import load_secret, secret_path
 from nodes.rooms.principals import principal
-from ops.cluster.grants.commands import open_log
-from ops.cluster.sign_in_codes import hash_of, new_code
+from ops.cluster.grants.commands import open_grant_log
+from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code
 from ops.web.authentication import UserSessions
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
@@ -160,11 +160,11 @@ def test_script_of_the_sign_in_page_does_not_use_a_named_link(api, operator, ter
     assert (reply.status, reply.headers["Set-Cookie"]) == (200, None)
     assert f"This link is for {term}." in reply.content.decode()
     assert submit_code(api, code).status == 303
-    assert submit_code(api, new_code(api.directory), automatico="si").status == 303
+    assert submit_code(api, create_sign_in_code(api.directory), automatico="si").status == 303
 
 
 def test_own_link_opened_again_leads_to_the_start_page(api, operator, term):
-    for code in (new_link(operator, term), new_code(api.directory)):
+    for code in (new_link(operator, term), create_sign_in_code(api.directory)):
         reply = Browser(api, code=code).post("/entrar", code=code.lower(), automatico="si")
         assert (reply.status, reply.headers["Location"]) == (303, "/")
         assert operator.post("/entrar", code=code).status == 403
@@ -238,7 +238,9 @@ def test_proxy_user_loses_a_role_whose_key_was_revoked_on_another_machine(api, t
 
     def roles():
         api.wait_for_newest_event()
-        return list(map(str, UserSessions(config, tmp_path, open_log(config)).named("ana").speaks_as))
+        return list(
+            map(str, UserSessions(config, tmp_path, open_grant_log(config)).user_for_proxy_name("ana").speaks_as)
+        )
 
     assert roles() == [owner]
     api.run("keys", "revoke", owner)
@@ -283,7 +285,9 @@ def test_grants_are_listed_by_the_machine_that_created_them(api, other, operator
     new_token(Browser(other, "operator:local"), f"{term}-b")
     grants = grants_of(api.directory)
     for machine in "ab":
-        assert [grant.name for grant in grants.created_on(machine) if term in grant.name] == [f"{term}-{machine}"]
+        assert [grant.name for grant in grants.grants_created_on(machine) if term in grant.name] == [
+            f"{term}-{machine}"
+        ]
 
 
 def test_no_secret_is_in_a_file_export_or_backup_and_no_hash_is_shown(api, operator, term, tmp_path):
@@ -299,7 +303,7 @@ def test_no_secret_is_in_a_file_export_or_backup_and_no_hash_is_shown(api, opera
     stored = b"".join(path.read_bytes() for path in paths).decode("latin-1")
     shown = operator.page("/registro") + operator.page(LINKS) + json.dumps(api.get("/events", limit=1000))
     exported = json.dumps(exported_events(api))
-    assert hash_of(code) in stored and term in shown and term in exported
+    assert hash_sign_in_code(code) in stored and term in shown and term in exported
     for secret in secrets:
         assert secret not in stored + shown + exported
         assert sha256(secret.encode()).hexdigest() not in shown

@@ -11,9 +11,9 @@ import pytest
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.web_interfaces import WebInterfaceConfig
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import local_interface
-from ops.lab.scratch_directory import free_base_port
-from ops.log.reader import committed, opened
+from ops.config.web_address import local_web_interface
+from ops.lab.scratch_directory import find_free_base_port
+from ops.log.reader import committed_batches, open_log_readonly
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.web import process
 from ops.web.rooms.live import primary_link
@@ -29,7 +29,7 @@ from tests.web.in_process import web_server
 @contextmanager
 def second_interface(writer, config=None):
     """Run server b's web interface, and yield a writer that uses it and the interface's addresses."""
-    api, port = writer.api, free_base_port(2)
+    api, port = writer.api, find_free_base_port(2)
     interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
     other = copy.copy(writer)
     other.api = copy.copy(api)
@@ -49,7 +49,7 @@ def booked_programs(writer):
 
 
 def test_bookings_and_imports_bypass_the_faculty_and_count_in_the_interfaces_metrics(api, writer):
-    web, faculty = local_interface(api.cluster.config).http, api.cluster.config.faculty(1).http
+    web, faculty = local_web_interface(api.cluster.config).http, api.cluster.config.faculty(1).http
     by_web, by_faculty = accepted_count(web, "web"), accepted_count(faculty, "async")
     assert writer.request("art")["status"] == "ACCEPTED"
     assert writer.send_list([row("Botany", "Tu 8-10")])["counts"] == {"ACCEPTED": 1}
@@ -89,8 +89,8 @@ def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, mon
 
     def copy_has_every_event():
         shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
-        with opened(tmp_path) as log:
-            return RequestHistory.of(committed(log)).seq == writer.last_seq()
+        with open_log_readonly(tmp_path) as log:
+            return RequestHistory.of(committed_batches(log)).seq == writer.last_seq()
 
     wait_for(copy_has_every_event, "the commit point on disk")  # a server stores it only with its next heartbeat
     stopped_server = replace(config.servers[0], data=tmp_path)

@@ -1,6 +1,6 @@
 """Manage a cluster's tokens as `aulario web token` does, but in the test process."""
 
-from ops.cluster.grants.commands import open_log
+from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.model import TOKEN, hash_secret
 from ops.web.api.tokens import create_token
 from ops.web.authentication import UserSessions
@@ -17,7 +17,7 @@ class Tokens:
         return self._sessions().grants.find(TOKEN, hash_secret(secret))
 
     def all(self):
-        return self._sessions().grants.all(TOKEN)
+        return self._sessions().grants.list_valid_grants(TOKEN)
 
     def named(self, name):
         return next((token for token in self.all() if token.name == name), None)
@@ -26,4 +26,4 @@ class Tokens:
         self._sessions().grants.revoke([token])
 
     def _sessions(self):
-        return UserSessions(self._config, self._directory, open_log(self._config))
+        return UserSessions(self._config, self._directory, open_grant_log(self._config))

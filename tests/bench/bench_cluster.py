@@ -16,13 +16,13 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from nodes.config.cluster import PROFILES, SERVERS_MIN, ClusterConfig, FacultyName, one_host
+from nodes.config.cluster import PROFILES, SERVERS_MIN, ClusterConfig, FacultyName, single_host_config
 from nodes.rooms import principals
 from nodes.rooms.key_provisioning import ensure_keys
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.cluster.supervisor import Surround, plainly
+from ops.cluster.supervisor import Surround, default_launch_options
 from ops.config.directory import config_in_force, run_directory
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench import load, paced_load
 
 BUILDINGS: Final = 10
@@ -62,7 +62,7 @@ def bench_cluster(
     faculties: int = 0,
     pattern: str | None = None,
     programs: Mapping[int, str] | None = None,
-    surroundings: Surround = plainly,
+    surroundings: Surround = default_launch_options,
     one_round_trip: bool = True,
 ) -> Iterator[BenchCluster]:
     """Run a cluster with enough rooms for any benchmark term.
@@ -74,8 +74,8 @@ def bench_cluster(
     names = {number: FacultyName("Ingeniería", programs) for number in numbers} if programs else None
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root)
-        base_config = one_host(
-            directory, cluster_id="bench", faculties=faculties, base_port=free_base_port(), pattern=pattern,
+        base_config = single_host_config(
+            directory, cluster_id="bench", faculties=faculties, base_port=find_free_base_port(), pattern=pattern,
             timing=PROFILES["slow"], names=names, servers=servers, one_round_trip=one_round_trip,
         )  # fmt: skip
         config = replace(base_config, catalog=directory / "rooms.csv", security=security)

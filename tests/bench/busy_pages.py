@@ -28,12 +28,12 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
-from ops.config.directory import config_path, next_config
-from ops.config.web_address import page_url
-from ops.lab.consistency_check import until
-from ops.lab.report.resource_usage import processor_s
-from ops.lab.scratch_directory import free_base_port
-from ops.web.command import new_link
+from ops.config.directory import config_path, load_next_start_config
+from ops.config.web_address import web_base_url
+from ops.lab.consistency_check import poll_until
+from ops.lab.report.resource_usage import cpu_time_s
+from ops.lab.scratch_directory import find_free_base_port
+from ops.web.command import create_sign_in_link
 from tests.bench.large_term import SECTIONS_PER_ROOM, fill_term, room_id, rooms_csv, sections_csv
 from tests.bench.page_reader import Figures, Settings, pages_open, signed_in
 
@@ -139,21 +139,21 @@ def _aulario(checkout: Path, *arguments: object) -> subprocess.Popen[bytes]:
 
 def _create(directory: Path, oldest: Path, sections: int) -> int:
     """Create a cluster whose configuration both checkouts can read, fill its logs and return the number of events."""
-    if _aulario(oldest, "init", "--dir", directory, "--base-port", free_base_port(), "--pattern", "async").wait():
+    if _aulario(oldest, "init", "--dir", directory, "--base-port", find_free_base_port(), "--pattern", "async").wait():
         raise click.ClickException(f"could not create a cluster with {oldest}")
     (directory / "rooms.csv").write_text(rooms_csv(sections))
     config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
-    return fill_term(next_config(directory), sections)
+    return fill_term(load_next_start_config(directory), sections)
 
 
 @contextmanager
 def _cluster(original: Path, checkout: Path, events: int) -> Iterator[tuple[Path, ClusterConfig]]:
     """Run a copy of the cluster with a checkout's code, and wait until its web server has read the log."""
     directory = Path(shutil.copytree(original, original.with_name("cluster")))
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     with _aulario(checkout, "up", "--dir", directory, "--profile", "slow") as process:
         try:
-            until(lambda: events_read(config) > events or process.poll() is not None, WITHIN_S)
+            poll_until(lambda: events_read(config) > events or process.poll() is not None, WITHIN_S)
             if events_read(config) <= events:
                 raise click.ClickException(f"the cluster of {checkout} did not start")
             yield directory, config
@@ -163,7 +163,7 @@ def _cluster(original: Path, checkout: Path, events: int) -> Iterator[tuple[Path
 
 
 def _explore(directory: Path, config: ClusterConfig) -> _Site:
-    with closing(Browser(new_link(directory, config))) as browser:
+    with closing(Browser(create_sign_in_link(directory, config))) as browser:
         browser.get("/solicitudes")
         requests = dict.fromkeys(re.findall(r'href="/solicitudes/(\d+)"', browser.text))
         return _Site(list(requests), 'href="/hoy"' in browser.text)
@@ -178,8 +178,8 @@ def _during_exports(directory: Path, config: ClusterConfig, site: _Site) -> tupl
     paths.append(f"/solicitudes/{site.requests[0]}")
     visits, order = list[tuple[float, str]](), ["/hoy", *paths] if site.has_today else paths
     with (
-        closing(Browser(new_link(directory, config))) as exporter,
-        closing(Browser(new_link(directory, config))) as visitor,
+        closing(Browser(create_sign_in_link(directory, config))) as exporter,
+        closing(Browser(create_sign_in_link(directory, config))) as visitor,
         ThreadPoolExecutor(1) as thread,
     ):
         exports = thread.submit(lambda: sum(map(exporter.get, EXPORTS)))
@@ -207,7 +207,9 @@ def _open_pages(directory: Path, config: ClusterConfig, site: _Site, sections: i
 
     principals = ["", *(f"faculty:{faculty.id}" for faculty in config.faculties)]
     return Settings(
-        [new_link(directory, config, principal) for principal in principals], pages, list(islice(mix(), pages))
+        [create_sign_in_link(directory, config, principal) for principal in principals],
+        pages,
+        list(islice(mix(), pages)),
     )
 
 
@@ -216,7 +218,7 @@ def _during_import(
 ) -> tuple[Figures, int, float]:
     """Upload and import a file while pages are open. Return the last three fields of a `Round`."""
     form = f'--B\r\nContent-Disposition: form-data; name="archivo"; filename="new.csv"\r\n\r\n{file}\r\n--B--\r\n'
-    with closing(Browser(new_link(directory, config))) as browser:
+    with closing(Browser(create_sign_in_link(directory, config))) as browser:
         path = browser.post("/pedir/lista", form, "multipart/form-data; boundary=B")
 
         def is_idle() -> bool:
@@ -224,12 +226,12 @@ def _during_import(
             browser.get(path)
             return "data-each-second" not in browser.text
 
-        until(is_idle, WITHIN_S)
+        poll_until(is_idle, WITHIN_S)
         browser.get("/status")
         status = json.loads(browser.text)
         before, pid = status["read"]["rooms"], status["pid"]
         with pages_open(settings) as figures:
-            used_s = processor_s(pid)
+            used_s = cpu_time_s(pid)
             browser.post(path)
             deadline_s, read = time.monotonic() + seconds, before
             # The import's own page would tell, but older releases render every row for it.
@@ -238,7 +240,7 @@ def _during_import(
                 earlier, read = read, events_read(config) or read
                 if read == earlier and read - before >= EVENTS_PER_SECTION_MIN * (file.count("\n") - 1):
                     break
-            used_s = processor_s(pid) - used_s
+            used_s = cpu_time_s(pid) - used_s
         if not figures.waits_s:
             raise click.ClickException("the import changed no page")
         return figures, read - before, used_s
@@ -246,7 +248,7 @@ def _during_import(
 
 def events_read(config: ClusterConfig) -> int:
     """Return the number of log events that the web server has read, or 0 if it does not answer promptly."""
-    return int((fetch_status(page_url(config)) or {}).get("read", {}).get("rooms", 0))
+    return int((fetch_status(web_base_url(config)) or {}).get("read", {}).get("rooms", 0))
 
 
 def _slow_percent(figures: Figures) -> float:

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 FACULTIES: Final = 10
 RUN_WITHIN_S: Final = 900
@@ -65,7 +65,7 @@ class Checkout(NamedTuple):
         """Run `aulario up` in a new directory, and yield the directory once the cluster is ready."""
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             command = [
-                sys.executable, "-m", "ops.cli", "up", "--dir", f"{root}/cluster", "--base-port", str(free_base_port()),
+                sys.executable, "-m", "ops.cli", "up", "--dir", f"{root}/cluster", "--base-port", str(find_free_base_port()),
                 "--faculties", str(FACULTIES), "--pattern", pattern, "--profile", "slow", "--no-web", "-o", "json",
                 *options,
             ]  # fmt: skip

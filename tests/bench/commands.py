@@ -15,7 +15,7 @@ from typing import Final
 
 import click
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.checkouts import FACULTIES, THIS, Checkout, against_option, alternating
 from tests.bench.comparison.processor_time import tree_s
 from tests.bench.imports import write_list
@@ -68,7 +68,7 @@ def up(against: Path | None, rounds: int) -> None:
     new, restarted = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     for checkout in alternating(against, rounds + 1):
         with TemporaryDirectory(prefix="aulario-bench-") as root:
-            options = "--dir", f"{root}/cluster", "--base-port", str(free_base_port())
+            options = "--dir", f"{root}/cluster", "--base-port", str(find_free_base_port())
             new[checkout.name].append(_time_until_ready(checkout, options))
             restarted[checkout.name].append(_time_until_ready(checkout, options))
     _print_medians("up, new cluster", new)
@@ -84,7 +84,7 @@ def idle(against: Path | None, rounds: int) -> None:
     for checkout in alternating(against, rounds + 1):
         with (
             TemporaryDirectory(prefix="aulario-bench-") as root,
-            running_up(checkout, ("--dir", f"{root}/cluster", "--base-port", str(free_base_port()))) as pid,
+            running_up(checkout, ("--dir", f"{root}/cluster", "--base-port", str(find_free_base_port()))) as pid,
         ):
             time.sleep(SETTLE_S)
             before_s = tree_s(pid)

@@ -17,11 +17,11 @@ from urllib.parse import urlencode
 import click
 
 from es.log.lmdb_log import LmdbLog
-from ops.config.directory import config_path, next_config
-from ops.lab.consistency_check import until
-from ops.lab.report.resource_usage import processor_s
-from ops.lab.scratch_directory import free_base_port
-from ops.web.command import new_link
+from ops.config.directory import config_path, load_next_start_config
+from ops.lab.consistency_check import poll_until
+from ops.lab.report.resource_usage import cpu_time_s
+from ops.lab.scratch_directory import find_free_base_port
+from ops.web.command import create_sign_in_link
 from tests.bench.busy_pages import WITHIN_S, Browser, events_read
 from tests.bench.large_term import fill_term, room_id, rooms_csv
 
@@ -55,19 +55,19 @@ def day_grid(sections: int, directory: Path | None, monday: date, room: str) -> 
             for name, path in pages.items():
                 costs_s = []
                 for day in days:
-                    before_s = processor_s(pid)
+                    before_s = cpu_time_s(pid)
                     browser.get(f"{path}fecha={day}")
-                    costs_s.append(processor_s(pid) - before_s)
+                    costs_s.append(cpu_time_s(pid) - before_s)
                 size_kb = len(browser.text.encode()) // 1_000
                 click.echo(f"{name:<26} median {median(costs_s):.2f} s, maximum {max(costs_s):.2f} s, {size_kb} kB")
 
 
 def _create(directory: Path, sections: int) -> Path:
-    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(free_base_port())]
+    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(find_free_base_port())]
     subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
     (directory / "rooms.csv").write_text(rooms := rooms_csv(sections))
     config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
-    fill_term(next_config(directory), sections, TERM_DATES)
+    fill_term(load_next_start_config(directory), sections, TERM_DATES)
     click.echo(f"{len(rooms.splitlines()) - 1} rooms, {sections} sections")
     return directory
 
@@ -75,14 +75,14 @@ def _create(directory: Path, sections: int) -> Path:
 @contextmanager
 def _web_server(directory: Path, now: str) -> Iterator[tuple[int, Browser]]:
     """Run only the web server, and wait until it has read the log."""
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     with closing(LmdbLog.open(config.servers[0].data, readonly=True)) as log:
         last_seq = log.commit_seq()
     command = [*AULARIO, "web", "--dir", str(directory)]
     with subprocess.Popen(command, env=os.environ | {"AULARIO_NOW": now}, stdout=subprocess.DEVNULL) as process:
         try:
-            until(lambda: events_read(config) >= last_seq or process.poll() is not None, WITHIN_S)
-            with closing(Browser(new_link(directory, config))) as browser:
+            poll_until(lambda: events_read(config) >= last_seq or process.poll() is not None, WITHIN_S)
+            with closing(Browser(create_sign_in_link(directory, config))) as browser:
                 yield process.pid, browser
         finally:
             process.terminate()

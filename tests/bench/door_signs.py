@@ -18,7 +18,7 @@ from typing import Final
 
 import click
 
-from ops.lab.report.resource_usage import children_of, processor_s
+from ops.lab.report.resource_usage import child_pids, cpu_time_s
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from tests.api.client import Api, running_api
 from tests.process.running_cluster import aulario
@@ -96,7 +96,7 @@ def _write(api: Api, stop: threading.Event) -> None:
 def _web_processor_s(api: Api) -> float:
     """Return the CPU time of the web process and its log readers."""
     web = api.cluster.wait_alive(api.url)["pid"]
-    return sum(map(processor_s, (web, *children_of(web))))
+    return sum(map(cpu_time_s, (web, *child_pids(web))))
 
 
 def _measure_idle(api: Api, seconds: float) -> dict[str, float | None]:

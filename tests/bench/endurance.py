@@ -21,8 +21,8 @@ from nodes.rooms.wire.schema import CloseRequest
 from nodes.transport import sockets
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.curve import security_of
-from ops.cluster.status_polling import observe
-from ops.lab.report.resource_usage import processor_s
+from ops.cluster.status_polling import fetch_cluster_status
+from ops.lab.report.resource_usage import cpu_time_s
 from tests.bench.bench_cluster import PER_TERM, BenchCluster, bench_cluster, run_client, run_load
 from tests.bench.load import percentile
 from tests.bench.open_pages import own_mb
@@ -67,19 +67,19 @@ def _minute(cluster: BenchCluster, name: str, per_second: float) -> Iterator[obj
     config, pids = cluster.running.config, cluster.running.supervisor.pids()
     target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
     settings = Settings(target, "async", name, per_second, MINUTE_S, PER_TERM)
-    lags, before_s, began_s = [0], processor_s(pids["server-a"]), time.monotonic()
+    lags, before_s, began_s = [0], cpu_time_s(pids["server-a"]), time.monotonic()
     with ThreadPoolExecutor(1) as pool:
         load = pool.submit(run_client, settings)
         while not load.done():
             time.sleep(LOOK_S)
-            first_seq, second_seq = (server["seq"] or 0 for server in observe(config)["servers"])
+            first_seq, second_seq = (server["seq"] or 0 for server in fetch_cluster_status(config)["servers"])
             lags.append(abs(first_seq - second_seq))
-    core = (processor_s(pids["server-a"]) - before_s) / (time.monotonic() - began_s)
+    core = (cpu_time_s(pids["server-a"]) - before_s) / (time.monotonic() - began_s)
     latencies = sorted(load.result()["latencies_ms"])
     _close_terms(cluster, [f"{name}-{number}" for number in range(-(-len(latencies) // PER_TERM))])
     yield from (name, len(latencies), round(percentile(latencies, 0.5), 1), round(percentile(latencies, 0.99), 1))
     yield from (max(lags), *(round(own_mb(pids[f"server-{server.name}"])) for server in config.servers))
-    yield from (round(core, 2), observe(config)["servers"][0]["epoch"])
+    yield from (round(core, 2), fetch_cluster_status(config)["servers"][0]["epoch"])
 
 
 def _close_terms(cluster: BenchCluster, terms: list[str]) -> None:

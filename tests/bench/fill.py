@@ -24,8 +24,8 @@ from es.machine import Accepted
 from es.replication import events as kernel
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.replication.datadir import FIRST_EPOCH
-from nodes.rooms.catalog_file import rooms_of
-from ops.config.directory import next_config
+from nodes.rooms.catalog_file import configured_machine
+from ops.config.directory import load_next_start_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Proposal, Release, Reserve
 from projections.rooms.events import OPERATOR_ACTOR, faculty_actor
 from projections.rooms.machine import RoomsMachine
@@ -55,7 +55,7 @@ WRITTEN_BATCHES: Final = 1_000
 @click.option("--transactions", type=click.IntRange(1), required=True, help="How many.")
 def fill(directory: Path, transactions: int) -> None:
     """Fill the logs of the servers in DIRECTORY with confirmed transactions."""
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     load = _Load(config.faculties)
     events = write_logs(config, transactions, load.request, load.ended)
     click.echo(f"{transactions} transactions, {events} events")
@@ -78,7 +78,7 @@ def write_logs(
                 raise click.UsageError(f"the log in {server.data} is not empty")
         names = tuple(server.name for server in config.servers)
         started = kernel.EpochStarted(config.preferred, names, "start", silence_ms=0, promote_ms=0)
-        batches = _History(rooms_of(config), first_us).batches(started, transactions, request, before)
+        batches = _History(configured_machine(config), first_us).batches(started, transactions, request, before)
         while portion := tuple(islice(batches, WRITTEN_BATCHES)):
             for log in logs:
                 log.write(LogWrite(portion, commit_seq=portion[-1].last_seq))

@@ -29,7 +29,7 @@ import msgpack
 import zmq
 
 from nodes.rooms.wire import PROGRAM_ARRAY_MESSAGES_MAX
-from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, whole
+from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Socket
 from tests.bench.target import Caller, Target
 
@@ -162,7 +162,7 @@ def _of_kind(settings: Settings, caller: Caller) -> Iterator[bytes]:
         caller.request(f"{settings.run}-{principal}-{_ROUND.decode()}-{number}", f"flood-{principal}", 1, 0)
         for number in range(PROGRAM_ARRAY_MESSAGES_MAX if caller.is_program else ARRAY_MESSAGES_MAX)
     ]
-    payloads = [whole(requests, Encoding.MSGPACK)]
+    payloads = [pack_single_payload(requests, Encoding.MSGPACK)]
     if caller.is_program:
         payloads = [requests[0], *payloads] if settings.pattern == "async" else [requests[0]]
     return _numbered(payloads)

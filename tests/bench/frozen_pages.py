@@ -16,11 +16,11 @@ from nodes.chat.principals import USER
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.chat.administration import add_people
-from ops.chat.bootstrap import place_of
-from ops.chat.sign_in_links import link_of
+from ops.chat.bootstrap import locate_chat
+from ops.chat.sign_in_links import create_sign_in_link
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import page_url
-from ops.lab.consistency_check import until
+from ops.config.web_address import web_base_url
+from ops.lab.consistency_check import poll_until
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from tests.bench.message_pages import GROUP
@@ -92,7 +92,7 @@ def measure(running: RunningCluster, pages: Sequence[FrozenPage], rounds: int) -
     resent = sum(page.page.evaluate(CLICK, "Send again") for page in pages)
     for page in pages:
         expect(page.page.locator("#messages .sending")).to_have_count(0)
-    until(lambda: all(set(texts) <= set(page.page.evaluate(MESSAGE_TEXTS)) for page in pages), WITHIN_S)
+    poll_until(lambda: all(set(texts) <= set(page.page.evaluate(MESSAGE_TEXTS)) for page in pages), WITHIN_S)
     shown_counts = [Counter(page.page.evaluate(MESSAGE_TEXTS)) for page in pages]
     traced = aulario("chat", "trace", GROUP, "-o", "csv", "--dir", running.directory).stdout.splitlines()
     stored_counts = Counter(line.rpartition(",")[2] for line in traced)
@@ -117,11 +117,11 @@ def main(pages: int, rounds: int, output: str) -> None:
     options = ("--faculties", 1, "--profile", "slow", f"--{CHAT}")
     names = [f"page {number}" for number in range(pages)]
     with scratch_directory("frozen-pages") as scratch, cluster(scratch.path / "c", *options, pages=True) as running:
-        wait_for(lambda: fetch_status(page_url(running.config)), "pages that answer")
-        location = place_of(running.directory)
+        wait_for(lambda: fetch_status(web_base_url(running.config)), "pages that answer")
+        location = locate_chat(running.directory)
         add_people(location, USER, dict.fromkeys(names, (GROUP,)))
         with chromium() as browser:
-            frozen_pages = [FrozenPage(browser, link_of(location, Principal(USER, name))) for name in names]
+            frozen_pages = [FrozenPage(browser, create_sign_in_link(location, Principal(USER, name))) for name in names]
             row = measure(running, frozen_pages, rounds)
     print_rows([row], tuple(row), output)
 

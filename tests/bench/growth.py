@@ -14,8 +14,8 @@ from typing import Final
 
 import click
 
-from ops.config.directory import read_processes
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import read_process_ids
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.bench_cluster import up
 from tests.bench.open_pages import own_mb
 
@@ -67,7 +67,7 @@ def _figures(transactions: str) -> dict[str, float]:
     """Measure a cluster whose log has this many transactions. Return a value for each key of FIGURES."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         dir_option = "--dir", root
-        _run("ops.cli", "init", *dir_option, "--base-port", str(free_base_port()))
+        _run("ops.cli", "init", *dir_option, "--base-port", str(find_free_base_port()))
         _run("tests.bench.fill", root, "--transactions", transactions)
         with up(Path(root)) as config:  # the first start reads the whole log, and then snapshots are written
             while not all((server.data / "snapshots/history").exists() for server in config.servers):
@@ -75,7 +75,7 @@ def _figures(transactions: str) -> dict[str, float]:
         began_s = time.monotonic()
         with up(Path(root)):
             figures = {"up": time.monotonic() - began_s}
-            pids = read_processes(Path(root))
+            pids = read_process_ids(Path(root))
             figures["list"] = _run("ops.cli", "room", "list", *dir_option)
             figures |= {"server": own_mb(pids["server-a"]), "pages": own_mb(pids["web"])}
         return figures | {

@@ -20,9 +20,9 @@ from typing import Any, Final
 import click
 
 from ops.config.directory import config_in_force
-from ops.config.web_address import listen_port
-from ops.lab.report.resource_usage import children_of
-from ops.lab.scratch_directory import free_base_port
+from ops.config.web_address import web_port
+from ops.lab.report.resource_usage import child_pids
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.checkouts import FACULTIES, THIS, Checkout, against_option, alternating
 from tests.bench.commands import running_up
 from tests.bench.comparison.processor_time import tree_s
@@ -44,7 +44,7 @@ class Client:
         principals = "--as", "faculty:1", "--as", "program:1/*"
         token = checkout.aulario("web", "token", "new", "bench", *principals, "--dir", directory).strip()
         self._headers = {"Authorization": f"Bearer {token}"}
-        self._connection = HTTPConnection("127.0.0.1", listen_port(config), timeout=READY_WITHIN_S)
+        self._connection = HTTPConnection("127.0.0.1", web_port(config), timeout=READY_WITHIN_S)
         self._term = config.term
 
     def close(self) -> None:
@@ -140,14 +140,14 @@ def _running(checkout: Checkout) -> Iterator[tuple[Path, int]]:
     """Run `aulario up` with its web process, and yield its directory and process id once it is ready."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root, "cluster")
-        with running_up(checkout, ("--dir", str(directory), "--base-port", str(free_base_port()))) as pid:
+        with running_up(checkout, ("--dir", str(directory), "--base-port", str(find_free_base_port()))) as pid:
             yield directory, pid
 
 
 def _tree_memory_kb(pid: int) -> int:
     """Return the anonymous memory of a process and its descendants, counting each shared page once."""
     own_kb = int(Path(f"/proc/{pid}/smaps_rollup").read_text().split("\nPss_Anon:")[1].split()[0])
-    return own_kb + sum(map(_tree_memory_kb, children_of(pid)))
+    return own_kb + sum(map(_tree_memory_kb, child_pids(pid)))
 
 
 def _summary(values: list[float]) -> str:

@@ -19,11 +19,11 @@ from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
-from ops.cluster.status_polling import observe
-from ops.config.directory import prepare
-from ops.lab.consistency_check import drain, judge, until
-from ops.lab.drills.fault_trial import await_ready, rush
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.cluster.status_polling import fetch_cluster_status
+from ops.config.directory import prepare_cluster
+from ops.lab.consistency_check import check_consistency, drain_load, poll_until
+from ops.lab.drills.fault_trial import await_ready, send_burst
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 
 SERVERS: Final = (2, 3)
@@ -50,8 +50,8 @@ def kills(runs: int, output: str) -> None:
                     pauses_ms.setdefault((servers, kill), []).append(pause_ms)
                     click.echo(f"{servers} servers, kill {kill}: {pause_ms:.0f} ms", err=True)
         for cluster, load in clusters:
-            drain(cluster.config, [load])
-            if broken := judge(cluster.config, [load], 0).broken():
+            drain_load(cluster.config, [load])
+            if broken := check_consistency(cluster.config, [load], 0).violation_messages():
                 raise click.ClickException("; ".join(broken))
     rows = [
         {"servers": servers, "kill": kill, "median_ms": round(median(ms)), "max_ms": round(max(ms)), "runs": runs}
@@ -63,8 +63,13 @@ def kills(runs: int, output: str) -> None:
 @contextmanager
 def _under_load(servers: int) -> Iterator[tuple[RunningCluster, SustainedLoad]]:
     with scratch_directory("kills") as scratch:
-        config = prepare(
-            scratch.path, servers=servers, base_port=free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={}
+        config = prepare_cluster(
+            scratch.path,
+            servers=servers,
+            base_port=find_free_base_port(),
+            faculties=FACULTIES,
+            pattern=BOTH,
+            overrides={},
         )
         with running_cluster(scratch.path, config) as cluster:
             load = SustainedLoad(
@@ -83,7 +88,7 @@ def _killed_in_a_row(cluster: RunningCluster, load: SustainedLoad) -> Iterator[f
     Return the milliseconds from each kill to the next primary's first result.
     """
     await_ready(cluster)
-    rush([load], FULL_LOAD)
+    send_burst([load], FULL_LOAD)
     killed = []
     for remaining in range(len(cluster.config.servers), 1, -1):
         primary = _primary(cluster, load, remaining)
@@ -91,12 +96,12 @@ def _killed_in_a_row(cluster: RunningCluster, load: SustainedLoad) -> Iterator[f
         began_us = read_clock().boot_us
         os.kill(primary["pid"], signal.SIGKILL)
         killed.append(f"server-{primary['name']}")
-        assert until(lambda: load.journal.new_result is not None, WITHIN_S, [load]), "no other server leads"
+        assert poll_until(lambda: load.journal.new_result is not None, WITHIN_S, [load]), "no other server leads"
         assert load.journal.new_result is not None
         yield (load.journal.new_result.boot_us - began_us) / 1_000
-    load.rush(0)
+    load.skip_pauses(0)
     for name in killed:
-        cluster.supervisor.revive(name)
+        cluster.supervisor.restart_killed(name)
 
 
 def _primary(cluster: RunningCluster, load: SustainedLoad, in_sync: int) -> dict[str, Any]:
@@ -104,11 +109,11 @@ def _primary(cluster: RunningCluster, load: SustainedLoad, in_sync: int) -> dict
     leading: list[dict[str, Any]] = []
 
     def has_primary() -> bool:
-        servers = observe(cluster.config)["servers"]
+        servers = fetch_cluster_status(cluster.config)["servers"]
         leading[:] = [server for server in servers if server["active"] and len(server["in_sync"]) == in_sync]
         return len(leading) == 1
 
-    assert until(has_primary, WITHIN_S, [load]), f"no server leads with {in_sync} in sync"
+    assert poll_until(has_primary, WITHIN_S, [load]), f"no server leads with {in_sync} in sync"
     return leading[0]
 
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from projections.rooms.commands import Reserve, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
 from tests.bench.fill import write_logs
@@ -69,7 +69,9 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
     def request(number: int) -> Reserve:
         section, course = generated_section(config, number), number // SECTIONS_PER_COURSE
         requirements = Requirements(
-            section.enrollment, hours=hours_of(f"{day} {section.time}" for day in section.days), group=section.group
+            section.enrollment,
+            hours=parse_meeting_times(f"{day} {section.time}" for day in section.days),
+            group=section.group,
         )
         return Reserve(
             f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}", section.faculty.id, section.faculty.name,

@@ -26,17 +26,17 @@ from nodes.chat.clients import ChatEvent, DeliveryUnknown, User
 from nodes.chat.message_database import MessageRecord
 from nodes.chat.principals import MANAGER, USER
 from nodes.chat.quorum_client import STORES
-from nodes.chat.rpc_client import RequestFailed, RpcClient, calling, open_sockets
+from nodes.chat.rpc_client import RequestFailed, RpcClient, open_rpc_client, open_sockets
 from nodes.chat.wire import Read
 from nodes.config.cluster import ClusterConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.launcher import interrupt_on_signals
-from ops.cluster.status_polling import observe, unreadiness
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.directory import config_path
-from ops.lab.consistency_check import until
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.lab.consistency_check import poll_until
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.group_membership import CreateGroup
 from tests.bench.bench_cluster import up
@@ -72,7 +72,7 @@ def message_kills(victim: str, kills: int, output: str) -> None:
 def _chat(directory: Path) -> Iterator[ClusterConfig]:
     """Run a chat cluster that restarts its processes when they die."""
     directory.mkdir()
-    config_path(directory).write_text(render(new_config(directory, "kills", free_base_port()), directory))
+    config_path(directory).write_text(render_toml(new_config(directory, "kills", find_free_base_port()), directory))
     with up(directory, "--no-web", "--restart") as config:
         yield config
 
@@ -105,7 +105,7 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
                 continue
             delivered[f"{name} {number}"] = began_s
 
-    async with calling(config, OPERATOR) as operator:
+    async with open_rpc_client(config, OPERATOR) as operator:
         await operator.ask(MANAGER, CreateGroup(GROUP), WITHIN_S)
         for name in people:
             await add_person(config, operator, Principal(USER, name), [GROUP])
@@ -117,8 +117,8 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
             await _until(lambda: notices["HERE"] == PEOPLE * (PEOPLE + 1) // 2)
             silences, returns = [], []
             for kill in range(kills):
-                await _until(lambda: unreadiness(observe(config)) is None)
-                os.kill(VICTIMS[victim](await asyncio.to_thread(observe, config), kill), signal.SIGKILL)
+                await _until(lambda: why_cluster_not_ready(fetch_cluster_status(config)) is None)
+                os.kill(VICTIMS[victim](await asyncio.to_thread(fetch_cluster_status, config), kill), signal.SIGKILL)
                 began_s, before = time.monotonic(), Counter(back)
                 await _until(partial(_is_any_after, delivered, began_s))
                 silences.append(time.monotonic() - began_s)
@@ -186,7 +186,7 @@ def _are_all_more(now: Counter[str], before: Counter[str], names: Iterable[str])
 
 
 async def _until(condition: Callable[[], bool]) -> None:
-    if not await asyncio.to_thread(until, condition, WITHIN_S):
+    if not await asyncio.to_thread(poll_until, condition, WITHIN_S):
         raise click.ClickException(f"people or processes were not back within {WITHIN_S:g} s")
 
 

@@ -18,10 +18,10 @@ from nodes.chat.principals import USER
 from nodes.config.cluster import CHAT
 from nodes.keys.principals import Principal
 from ops.chat.administration import add_people
-from ops.chat.bootstrap import place_of
+from ops.chat.bootstrap import locate_chat
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import page_url
-from ops.lab.report.resource_usage import processor_s
+from ops.config.web_address import web_base_url
+from ops.lab.report.resource_usage import cpu_time_s
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from ops.web.chat.authentication import ChatUserSessions
@@ -65,13 +65,13 @@ class OpenPage:
 
 async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
     """Open the pages, measure them while idle, and then send messages from one additional page."""
-    location, url = place_of(running.directory), page_url(running.config)
+    location, url = locate_chat(running.directory), web_base_url(running.config)
     names = [f"page {number}" for number in range(pages + 1)]
     await asyncio.to_thread(add_people, location, USER, dict.fromkeys(names, (GROUP,)))
     people, gate, pid = ChatUserSessions(location), asyncio.Semaphore(AT_ONCE), (fetch_status(url) or {})["pid"]
 
     async def opened(name: str) -> OpenPage:
-        cookie = people.sign_in(name, people.new_code(Principal(USER, name)))
+        cookie = people.sign_in(name, people.create_sign_in_code(Principal(USER, name)))
         port = running.config.base_port + 198  # type: ignore[operator]
         async with gate:
             socket = await connect(
@@ -87,9 +87,9 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
 
     alone_mb, began_s = own_mb(pid), time.monotonic()
     writer, *readers = await asyncio.gather(*map(opened, names))
-    opened_s, before_s = time.monotonic() - began_s, processor_s(pid)
+    opened_s, before_s = time.monotonic() - began_s, cpu_time_s(pid)
     await asyncio.sleep(IDLE_S)
-    share = (processor_s(pid) - before_s) / IDLE_S
+    share = (cpu_time_s(pid) - before_s) / IDLE_S
     took_ms = sorted([await _send(writer, readers, f"message {number}") for number in range(MESSAGES)])
     return {
         "pages": pages, "open_s": round(opened_s, 1), "cpu": f"{share:.1%}",
@@ -116,7 +116,7 @@ def main(pages: int, output: str) -> None:
     with scratch_directory("message-pages") as scratch:
         options = ("--faculties", 1, "--profile", "slow", f"--{CHAT}")
         with cluster(scratch.path / "c", *options, pages=True) as running:
-            wait_for(lambda: fetch_status(page_url(running.config)), "pages that answer")
+            wait_for(lambda: fetch_status(web_base_url(running.config)), "pages that answer")
             row = asyncio.run(measure(running, pages))
     print_rows([row], tuple(row), output)
 

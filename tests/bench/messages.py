@@ -21,15 +21,15 @@ import click
 
 from nodes.chat.clients import ChatEvent, User
 from nodes.chat.principals import MANAGER, USER
-from nodes.chat.rpc_client import calling, open_sockets
+from nodes.chat.rpc_client import open_rpc_client, open_sockets
 from nodes.config.cluster import HOST, ClusterConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.cluster.status_polling import fetch_status
-from ops.config.directory import config_path, prepare
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.config.directory import config_path, prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.group_membership import CreateGroup
 from tests.bench.load import percentile
@@ -111,9 +111,9 @@ async def _measure(name: str, room: Room, seconds: float) -> list[dict[str, Any]
 @contextmanager
 def _chat(directory: Path) -> Iterator[ClusterConfig]:
     directory.mkdir()
-    config = new_config(directory, "messages", free_base_port())
-    config_path(directory).write_text(render(config, directory), encoding="utf-8")
-    with running_cluster(directory, prepare(directory, overrides={})) as cluster:
+    config = new_config(directory, "messages", find_free_base_port())
+    config_path(directory).write_text(render_toml(config, directory), encoding="utf-8")
+    with running_cluster(directory, prepare_cluster(directory, overrides={})) as cluster:
         yield cluster.config
 
 
@@ -126,7 +126,7 @@ async def _measure_chat(config: ClusterConfig, screens: int, senders: int, secon
             seen.setdefault(event.said["text"], []).append(time.perf_counter())
 
     groups = [f"{GROUP} {number}" for number in range(senders)]
-    async with calling(config, OPERATOR) as operator:
+    async with open_rpc_client(config, OPERATOR) as operator:
         for group in groups:
             await operator.ask(MANAGER, CreateGroup(group), 10.0)
         for number in range(screens):
@@ -162,7 +162,7 @@ def _broker(directory: Path, screens: int, senders: int, seconds: float) -> list
     program = shutil.which("mosquitto", path=f"{os.environ['PATH']}:/usr/sbin")
     if program is None:
         raise click.ClickException("mosquitto is missing: apt-get install mosquitto")
-    port = free_base_port()
+    port = find_free_base_port()
     settings = directory / "mosquitto.conf"
     settings.write_text(f"listener {port} {HOST}\nallow_anonymous true\nset_tcp_nodelay true\n")
     broker = subprocess.Popen([program, "-c", settings], stderr=subprocess.DEVNULL)

@@ -23,11 +23,11 @@ from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import page_url
-from ops.lab.consistency_check import until
-from ops.lab.report.resource_usage import children_of, processor_s
+from ops.config.web_address import web_base_url
+from ops.lab.consistency_check import poll_until
+from ops.lab.report.resource_usage import child_pids, cpu_time_s
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.command import new_link
+from ops.web.command import create_sign_in_link
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client, run_load
 from tests.bench.idle_group import Enter, idle_group
 from tests.bench.paced_load import Settings as Paced
@@ -95,7 +95,7 @@ def _measure(
     config = cluster.running.config
     target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
     alone_mb = own_mb(pid)
-    link = new_link(Path(cluster.root), config)
+    link = create_sign_in_link(Path(cluster.root), config)
     with pages_open(Pages([link], pages), enter) if pages else nullcontext(Figures()) as counts:
         window.memory_mb.append(own_mb(pid) - alone_mb)
         before, began_s = _processor_s(pid), time.monotonic()
@@ -127,8 +127,8 @@ def _site(cluster: BenchCluster) -> Iterator[int]:
     command = [sys.executable, "-P", "-m", "ops.cli", "web", "--dir", cluster.root]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         try:
-            url = page_url(cluster.running.config)
-            until(lambda: fetch_status(url) is not None or process.poll() is not None, WITHIN_S)
+            url = web_base_url(cluster.running.config)
+            poll_until(lambda: fetch_status(url) is not None or process.poll() is not None, WITHIN_S)
             if fetch_status(url) is None:
                 raise click.ClickException("the pages do not answer")
             yield process.pid
@@ -137,7 +137,7 @@ def _site(cluster: BenchCluster) -> Iterator[int]:
 
 
 def _processor_s(pid: int) -> tuple[float, float]:
-    return processor_s(pid), sum(map(processor_s, children_of(pid)))
+    return cpu_time_s(pid), sum(map(cpu_time_s, child_pids(pid)))
 
 
 def own_mb(pid: int) -> float:

@@ -97,12 +97,12 @@ def _scenario(full_list: Scenario, rooms_percent: int, seats_percent: int) -> Sc
     rooms = full_list.catalog.rooms
     by_hash = sorted(rooms, key=lambda room: zlib.crc32(f"0{room.id}".encode()))
     removed = set(by_hash[: len(rooms) - round(len(rooms) * rooms_percent / 100)])
-    catalog = Catalog.listed(room for room in rooms if room not in removed)
+    catalog = Catalog.in_given_order(room for room in rooms if room not in removed)
     grown = [
         section._replace(fit=section.fit._replace(seats=-(-section.fit.seats * seats_percent // 100)))
         for section in full_list.sections
     ]
-    return Scenario(catalog, list(filter(TermRooms(Term("bench", 0, catalog)).suitable, grown)))
+    return Scenario(catalog, list(filter(TermRooms(Term("bench", 0, catalog)).suitable_rooms, grown)))
 
 
 def _planned(scenario: Scenario, ignore_order: bool) -> tuple[Plan, float]:
@@ -142,7 +142,7 @@ def _quality(scenario: Scenario, room_ids: Sequence[str | None]) -> Quality:
             student_hours += section.fit.seats * hours
             continue
         position = catalog.ids.index(room_id)
-        if not rooms.available(section) >> position & 1:
+        if not rooms.available_rooms(section) >> position & 1:
             raise click.ClickException(f"room {room_id} is not suitable and free for {section}")
         rooms.take(section, position)
         empty_hours += (catalog.rooms[position].seats - section.fit.seats) * hours
@@ -167,7 +167,7 @@ def _cost(directory: Path, name: str, copies: int) -> str:
         for copy in range(copies)
         for section in sections
     ]
-    scenario = Scenario(Catalog.listed(rooms), copied)
+    scenario = Scenario(Catalog.in_given_order(rooms), copied)
     plan, seconds = _planned(scenario, ignore_order=False)
     megabytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     return (

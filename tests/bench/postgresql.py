@@ -14,7 +14,7 @@ from typing import Any, Final
 
 import click
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 RUN_WITHIN_S: Final = 600
 READY_WITHIN_S: Final = 30
@@ -82,7 +82,7 @@ class PostgreSQL:
 def running_postgresql(settings: Mapping[str, str] | None = None, *, tls: bool = False) -> Iterator[PostgreSQL]:
     """Run both servers until the block ends. With `tls`, clients and the standby use TLS instead of a Unix socket."""
     with ExitStack() as stack:
-        directory, port = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-"))), free_base_port()
+        directory, port = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-"))), find_free_base_port()
         database = PostgreSQL(directory, port, tls=tls)
         if database.user is not None:
             os.chown(directory, getpwnam(database.user).pw_uid, getpwnam(database.user).pw_gid)

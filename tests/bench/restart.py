@@ -21,9 +21,9 @@ from typing import Final
 
 import click
 
-from ops.config.directory import read_processes, run_directory
-from ops.lab.report.resource_usage import children_of, processor_s
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import read_process_ids, run_directory
+from ops.lab.report.resource_usage import child_pids, cpu_time_s
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench import load
 from tests.bench.bench_cluster import up
 
@@ -63,7 +63,7 @@ def _prepare(directory: Path, transactions: int) -> dict[str, Path]:
     def copy(name: str) -> Path:
         return shutil.copytree(directory, directory.with_name(name), ignore=shutil.ignore_patterns("run", "workers"))
 
-    _run("ops.cli", "init", "--dir", str(directory), "--base-port", str(free_base_port()))
+    _run("ops.cli", "init", "--dir", str(directory), "--base-port", str(find_free_base_port()))
     copies = {"new": copy("new")}
     _run("tests.bench.fill", str(directory), "--transactions", str(transactions))
     copies["without snapshots"] = copy("filled")
@@ -104,11 +104,11 @@ def _first_requests(directory: Path, in_flight: int, seconds: float) -> dict[str
 
 def _background_s(directory: Path) -> dict[int, tuple[float, bool]]:
     """Return the processor time of each background process by its id, and whether it has idle priority."""
-    pids = read_processes(directory)
+    pids = read_process_ids(directory)
     usage = {}
-    for pid in (pids["web"], *(child for name in ("web", "server-a", "server-b") for child in children_of(pids[name]))):
+    for pid in (pids["web"], *(child for name in ("web", "server-a", "server-b") for child in child_pids(pids[name]))):
         with suppress(ProcessLookupError):
-            usage[pid] = processor_s(pid), os.sched_getscheduler(pid) == os.SCHED_IDLE
+            usage[pid] = cpu_time_s(pid), os.sched_getscheduler(pid) == os.SCHED_IDLE
     return usage
 
 

@@ -20,17 +20,17 @@ import click
 
 from nodes.chat.clients import User
 from nodes.chat.principals import MANAGER, USER
-from nodes.chat.rpc_client import RequestFailed, calling, open_sockets
+from nodes.chat.rpc_client import RequestFailed, open_rpc_client, open_sockets
 from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
 from ops.chat.bootstrap import OPERATOR, add_person
 from ops.cluster.launcher import interrupt_on_signals
-from ops.cluster.status_polling import observe, processes_in, unreadiness
+from ops.cluster.status_polling import fetch_cluster_status, process_entries, why_cluster_not_ready
 from ops.config.directory import config_in_force, config_path
-from ops.lab.consistency_check import until
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.lab.consistency_check import poll_until
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.group_membership import CreateGroup
 from tests.bench.bench_cluster import run_client, up
@@ -57,12 +57,14 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
     messages: dict[str, int] = defaultdict(int)
     with (
         scratch_directory("campus") as scratch,
-        up(scratch.path / "campus", "--chat", "--no-web", "--base-port", str(free_base_port(2 * BASE_PORTS))) as rooms,
+        up(
+            scratch.path / "campus", "--chat", "--no-web", "--base-port", str(find_free_base_port(2 * BASE_PORTS))
+        ) as rooms,
     ):
         directory, principal = scratch.path / "campus", str(principals.faculty(1))
         chat = config_in_force(directory / CHAT)
         target = Target(str(config_path(directory)), str(directory), REQUESTS, rooms.preferred, principal)
-        pids = [process["pid"] for process in processes_in(observe(chat)) if process["pid"]]
+        pids = [process["pid"] for process in process_entries(fetch_cluster_status(chat)) if process["pid"]]
 
         def measure(state: str, number: int) -> None:
             figures = run_client(Settings(target, "async", f"{state}-{number}", per_second, seconds))
@@ -79,7 +81,7 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
             measure("frozen", number)
             for pid in pids:
                 os.kill(pid, signal.SIGCONT)
-            until(lambda: unreadiness(observe(chat)) is None, WITHIN_S)
+            poll_until(lambda: why_cluster_not_ready(fetch_cluster_status(chat)) is None, WITHIN_S)
         for pid in pids:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
@@ -106,7 +108,7 @@ def _flood(chat: ClusterConfig, seconds: float, messages: dict[str, int]) -> Ite
 
 async def _write(chat: ClusterConfig, seconds: float, messages: dict[str, int]) -> None:
     names = [f"writer-{number}" for number in range(WRITERS)]
-    async with calling(chat, OPERATOR) as operator:
+    async with open_rpc_client(chat, OPERATOR) as operator:
         with suppress(RequestFailed):  # they are there since the first time
             await operator.ask(MANAGER, CreateGroup(GROUP), 10.0)
         for name in names:

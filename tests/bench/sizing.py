@@ -24,12 +24,12 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.writer_process import SnapshotJob
 from ops.cluster.status_polling import fetch_status
-from ops.config.application_lookup import projections_of
-from ops.config.directory import config_path, next_config
-from ops.lab.consistency_check import until
-from ops.lab.scratch_directory import free_base_port
+from ops.config.application_lookup import create_empty_projections
+from ops.config.directory import config_path, load_next_start_config
+from ops.lab.consistency_check import poll_until
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import Amendment, CloseTerm, Command, CorrectPlacements, Reserve, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
@@ -57,11 +57,11 @@ def sizing(sections: int, years: int, filled: Path | None) -> None:
 
 
 def _create(directory: Path, sections: int, years: int) -> Path:
-    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(free_base_port())]
+    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(find_free_base_port())]
     subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
     (directory / "rooms.csv").write_text(rooms_csv(sections))
     config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     university = _University(config, sections)
     write_logs(config, 2 * years * sections, university.request, university.other_commands)
     return directory
@@ -69,7 +69,7 @@ def _create(directory: Path, sections: int, years: int) -> Path:
 
 def _measure(directory: Path) -> None:
     """Run one server and the web interface, and wait until both have read the whole log."""
-    config = next_config(directory)
+    config = load_next_start_config(directory)
     server = config.servers[0]
     with closing(LmdbLog.open(server.data, readonly=True)) as log:
         events = log.commit_seq()
@@ -85,9 +85,9 @@ def _measure(directory: Path) -> None:
             )
             stack.callback(process.terminate)
             pids[name] = process.pid
-        until(lambda: bool((fetch_status(server.http) or {}).get("active")), WITHIN_S)
+        poll_until(lambda: bool((fetch_status(server.http) or {}).get("active")), WITHIN_S)
         click.echo(f"server {own_mb(pids['server']):.0f} MB")
-        until(lambda: events_read(config) >= events, WITHIN_S)
+        poll_until(lambda: events_read(config) >= events, WITHIN_S)
         click.echo(f"web {own_mb(pids['web']):.0f} MB")
 
 
@@ -95,8 +95,8 @@ def _write_snapshots(config: ClusterConfig) -> None:
     """Bring the snapshots up to date. Every cluster of this age has them, and loading them takes the most memory."""
     for server in config.servers:
         keys = SigningKeys(config.keys, server.name)
-        files = SnapshotFiles(server.data, keys.of(server.name))
-        job = pickle.dumps(SnapshotJob(files, projections_of(config), keys.seed, os.getpid()))
+        files = SnapshotFiles(server.data, keys.public_keys_of(server.name))
+        job = pickle.dumps(SnapshotJob(files, create_empty_projections(config), keys.seed, os.getpid()))
         subprocess.run([sys.executable, "-m", "nodes.replication.snapshots.writer_process"], input=job, check=True)
 
 
@@ -112,8 +112,10 @@ class _University:
         section, course = generated_section(self._config, index), index // SECTIONS_PER_COURSE
         meetings = [f"{day} {section.time}" for day in section.days]
         details = ("instructor", f"Instructor Number {index // 3}"), ("title", f"Principles of Subject {course}")
-        requirements = Requirements(section.enrollment, hours=hours_of(meetings), group=section.group, details=details)
-        requirements = requirements._replace(origin=Origin.of(requirements).stored())
+        requirements = Requirements(
+            section.enrollment, hours=parse_meeting_times(meetings), group=section.group, details=details
+        )
+        requirements = requirements._replace(origin=Origin.of(requirements).to_stored())
         return Reserve(
             f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}", section.faculty.id, section.faculty.name,
             1_000 + course // len(self._config.faculties), section.course, _term_name(term), 1, 0, fit=requirements,

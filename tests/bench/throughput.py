@@ -26,8 +26,8 @@ import click
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, DEFAULT_SECURITY, PATTERNS, SECURITY, SERVERS_MIN
-from ops.config.directory import read_processes
-from ops.lab.report.resource_usage import children_of, processor_s
+from ops.config.directory import read_process_ids
+from ops.lab.report.resource_usage import child_pids, cpu_time_s
 from tests.bench.bench_cluster import PER_TERM, baseline_cluster, bench_cluster, run_client
 from tests.bench.checkouts import python_build
 from tests.bench.load import Settings
@@ -151,9 +151,9 @@ class _Load:
         return figures
 
     def _processor_s(self) -> tuple[float, float]:
-        pids = read_processes(Path(self._settings.root))
-        total_s = sum(processor_s(process) for pid in {*pids.values()} for process in (pid, *children_of(pid)))
-        return processor_s(pids["server-a"]), total_s
+        pids = read_process_ids(Path(self._settings.root))
+        total_s = sum(cpu_time_s(process) for pid in {*pids.values()} for process in (pid, *child_pids(pid)))
+        return cpu_time_s(pids["server-a"]), total_s
 
 
 def _print(results: Mapping[tuple[System, int], Sequence[Mapping[str, Any]]], output: str) -> None:

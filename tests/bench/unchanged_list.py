@@ -24,14 +24,14 @@ from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
-from nodes.rooms.catalog_file import rooms_of
-from ops.config.directory import next_config
-from ops.lab.scratch_directory import free_base_port
-from ops.log.reader import read_committed
+from nodes.rooms.catalog_file import configured_machine
+from ops.config.directory import load_next_start_config
+from ops.lab.scratch_directory import find_free_base_port
+from ops.log.reader import replay_committed_events
 from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import
 from ops.rooms.services.import_results import ImportReport
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
@@ -53,10 +53,10 @@ def main(row_count: int, output: str) -> None:
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             directory, rooms, file = Path(root, "c"), Path(root, "rooms.csv"), Path(root, "list.csv")
             rooms.write_text(rooms_csv(size))
-            aulario("init", "--dir", directory, "--base-port", free_base_port())
+            aulario("init", "--dir", directory, "--base-port", find_free_base_port())
             settings = directory / "aulario.toml"
             settings.write_text(f"catalog = {json.dumps(str(rooms))}\n{settings.read_text()}")
-            config = next_config(directory)
+            config = load_next_start_config(directory)
             file.write_text(_with_details(sections_csv(config, range(size))))
             _fill(config, file)
             with running_api(directory, "--profile", "slow") as api:
@@ -78,7 +78,7 @@ def _fill(config: ClusterConfig, file: Path) -> None:
 
     def request(number: int) -> Reserve:
         row, requirements = rows[number], rows[number].fit or ANY
-        origin = Origin.of(requirements)._replace(row_id=row.row_id).stored()
+        origin = Origin.of(requirements)._replace(row_id=row.row_id).to_stored()
         return Reserve(
             row.transaction_id, row.faculty_id, config.faculty(row.faculty_id).name,
             program_ids.setdefault(row.program, len(program_ids) + 1), row.program, config.term, 1, 0,
@@ -101,11 +101,11 @@ def _compare(api: Api, file: Path) -> dict[str, Any]:
     """Measure only the comparison and the results, with the list and the state already in memory."""
     config = api.cluster.config
     parsed_file = read_requests(file.read_bytes(), config.term, config.faculty_names())
-    state = read_committed(config.servers[0].data, Fold([rooms_of(config)]))
+    state = replay_committed_events(config.servers[0].data, Fold([configured_machine(config)]))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     start_s = time.process_time()
     preview = preview_import(state, parsed_file.requests, config, config.term, ImportOptions(replaces=None))
-    ImportReport(parsed_file, preview, texts_of("en"))
+    ImportReport(parsed_file, preview, get_translations("en"))
     return dict.fromkeys(COLUMNS[1:]) | {
         "sent_as": "comparison alone",
         "processor_s": round(time.process_time() - start_s, 1),

@@ -19,12 +19,12 @@ from es.limits import BATCH_BYTES_MAX
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import PublishFrame, SendMessage
 from es.replication.messages import ENGINE, Fetch, Frame, Message
-from nodes.config.cluster import ClusterConfig, ConfigError, one_host
+from nodes.config.cluster import ClusterConfig, ConfigError, single_host_config
 from nodes.config.jetstream import JetStreamConfig
 from nodes.jetstream.replica_link import JetStreamLink
 from nodes.jetstream.stream import LogStream
 from nodes.process.loop import Loop
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.contract.chains import chain, datas
 from tests.contract.engine_contract import CLUSTER, Engine, EngineContract, ack_of, append, read, read_all
 from tests.contract.nats_server import TWO_ACCOUNTS, NatsServer
@@ -75,7 +75,7 @@ class RealEngine(Engine):
     def __init__(self, nats: NatsServer) -> None:
         self.engine = JetStreamConfig((nats.url_of("all"),), f"stream-{next(NUMBERS)}", replicas=1)
         server_engine = replace(self.engine, urls=(nats.url_of("server"),))
-        self.config = replace(one_host(Path("/"), cluster_id=CLUSTER), engine=server_engine)
+        self.config = replace(single_host_config(Path("/"), cluster_id=CLUSTER), engine=server_engine)
         self.peers: dict[str, Peer] = {}
         self.manage(lambda stream: stream.create())
 
@@ -99,7 +99,7 @@ class RealEngine(Engine):
     def send(self, server: str, message: Frame | Fetch) -> None:
         link = self.peer(server).link
         if isinstance(message, Fetch):
-            link.tell(SendMessage(ENGINE.node, message))
+            link.send_to_peer(SendMessage(ENGINE.node, message))
         else:
             link.publish(PublishFrame(message))
 
@@ -159,7 +159,7 @@ class TestJetStream(EngineContract):
         """Check that a server with these engine settings stops with a ConfigError."""
         assert engine.config.engine is not None
         peer = Peer(replace(engine.config, engine=replace(engine.config.engine, **settings)), "a")
-        peer.link.tell(SendMessage(ENGINE.node, read()))
+        peer.link.send_to_peer(SendMessage(ENGINE.node, read()))
         with closing(peer), pytest.raises(ConfigError, match=message):
             peer.until(lambda: peer.received)
 
@@ -203,7 +203,9 @@ class TestJetStream(EngineContract):
 
     def test_engine_fill_names_the_wrong_setting(self, engine: RealEngine, tmp_path: Path) -> None:
         self.configure(engine, storage="memory")
-        assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port(), "--faculties", 0).returncode == 0
+        assert (
+            aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port(), "--faculties", 0).returncode == 0
+        )
         with (tmp_path / "aulario.toml").open("a") as file:
             file.write(f'\n[engine]\nurls = ["{engine.engine.urls[0]}"]\nstream = "{engine.engine.stream}"\n')
         result = aulario("engine", "fill", "--dir", tmp_path)
@@ -280,7 +282,7 @@ class TestJetStream(EngineContract):
         engine.send("a", append(second))
         assert engine.receive("a") == ack_of(second)
         assert read_all(engine, "b") == datas([first, second])
-        engine.peer("b").link.tell(SendMessage("a", ack_of(first)))
+        engine.peer("b").link.send_to_peer(SendMessage("a", ack_of(first)))
         assert engine.receive("a") == ack_of(first), "it has subscribed again"
 
     def test_an_idle_server_notices_that_the_stream_is_gone(self, engine: RealEngine) -> None:

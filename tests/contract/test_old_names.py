@@ -54,7 +54,7 @@ def test_old_module_path_still_exports_definitions_that_moved_elsewhere() -> Non
     from projections.rooms.policies import base
 
     assert Wish is ImportedRequest
-    assert corrected is base.corrected
+    assert corrected is base.apply_room_moves
 
 
 def test_kernel_calls_a_subclass_that_overrides_a_renamed_method() -> None:

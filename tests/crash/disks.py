@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ops.cluster.launcher import undisturbed
+from ops.cluster.launcher import ignore_interrupts
 from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 from tests.waiting import WITHIN_S
@@ -38,7 +38,7 @@ def scratch() -> Iterator[Path]:
     try:
         yield directory
     finally:
-        with undisturbed():
+        with ignore_interrupts():
             _remove(directory)
 
 
@@ -136,7 +136,7 @@ def mounted(disk: LoopDisk) -> Iterator[Path]:
     try:
         yield disk.path
     finally:
-        with undisturbed():
+        with ignore_interrupts():
             disk.unmount()
 
 
@@ -148,7 +148,7 @@ def small_disk(directory: Path, kilobytes: int) -> Iterator[Path]:
     try:
         yield directory
     finally:
-        with undisturbed():
+        with ignore_interrupts():
             unmount(directory)
             directory.rmdir()
 

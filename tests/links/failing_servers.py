@@ -19,11 +19,11 @@ from nodes.config.cluster import BOTH
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
-from ops.config.directory import log_directory, prepare
+from ops.config.directory import log_directory, prepare_cluster
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.lab.consistency_check import judge, until
+from ops.lab.consistency_check import check_consistency, poll_until
 from ops.lab.drills.fault_trial import await_ready
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.crash.disks import scratch
 from tests.crash.injection import Injection, attached, check_permitted
@@ -73,7 +73,9 @@ def _run_cases(numbers: range, rng: random.Random, seed: int, tally: Tally) -> N
     """Inject the numbered faults in sequence into one cluster under load."""
     problems = tally.problems
     with scratch() as directory:
-        config = prepare(directory, base_port=free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={})
+        config = prepare_cluster(
+            directory, base_port=find_free_base_port(), faculties=FACULTIES, pattern=BOTH, overrides={}
+        )
         with running_cluster(directory, config) as cluster:
             load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
             load.start()
@@ -87,12 +89,12 @@ def _run_cases(numbers: range, rng: random.Random, seed: int, tally: Tally) -> N
                     tally.runs_by_case[case] += 1
                     problems += [f"run {number}, {case}: {problem}"] if problem else []
                 load.drain()
-                until(lambda: load.in_flight == 0, RESULT_WITHIN_S, [load])
-                verdict = judge(config, [load], began_seq=0)
+                poll_until(lambda: load.in_flight == 0, RESULT_WITHIN_S, [load])
+                verdict = check_consistency(config, [load], began_seq=0)
             finally:
                 load.close()
-    problems += verdict.broken()
-    tally.results += verdict.results
+    problems += verdict.violation_messages()
+    tally.results += verdict.result_count
     tally.accepted += len(load.journal.accepted)
 
 
@@ -109,13 +111,13 @@ def _inject(
         exited = [] if hangs else _wait_for_exits(cluster, load)
         if exited != ([] if hangs else [name]):
             return f"{exited or 'no process'} ended"
-        if not until(lambda: load.journal.new_result is not None, RESULT_WITHIN_S, [load]):
+        if not poll_until(lambda: load.journal.new_result is not None, RESULT_WITHIN_S, [load]):
             return "clients received no further result"
     problem = None
     if not hangs:
         last_line = (log_directory(directory) / f"{name}.log").read_text().splitlines()[-1]
-        problem = _check_exit(cluster.supervisor.failure(name), last_line, injection)
-        cluster.supervisor.revive(name)
+        problem = _check_exit(cluster.supervisor.exit_error(name), last_line, injection)
+        cluster.supervisor.restart_killed(name)
     await_ready(cluster)
     return problem
 
@@ -124,10 +126,10 @@ def _wait_for_exits(cluster: RunningCluster, load: SustainedLoad) -> list[str]:
     exited: list[str] = []
 
     def has_any_exited() -> bool:
-        exited.extend(cluster.supervisor.turn())
+        exited.extend(cluster.supervisor.poll_exited())
         return bool(exited)
 
-    until(has_any_exited, EXIT_WITHIN_S, [load])
+    poll_until(has_any_exited, EXIT_WITHIN_S, [load])
     return exited
 
 

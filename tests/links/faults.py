@@ -15,7 +15,7 @@ from threading import Event, Thread
 from typing import Final
 
 from ops.lab.check_results import UnsupportedHost
-from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget, IsOver, runs
+from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget, IsOver, is_process_alive
 from tests.links.namespace_labs import PacketLab
 from tests.links.packets import Impairment
 from tests.links.wall_clock import set_clock
@@ -36,19 +36,19 @@ class Flap:
     every_ms: int
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Cut and restore the links periodically during the block."""
-        links, started_s = self.cut.resolved(context), time.monotonic()
+        links, started_s = self.cut.resolve_links(context), time.monotonic()
 
         def toggle_links() -> bool:
             is_cut = int((time.monotonic() - started_s) * 1_000 / self.every_ms) % 2 == 0
-            context.lab.cut(links if is_cut else ())
+            context.lab.block_links(links if is_cut else ())
             return True
 
         try:
             yield toggle_links
         finally:
-            context.lab.cut(())
+            context.lab.block_links(())
 
 
 @dataclass(slots=True, frozen=True)
@@ -58,7 +58,7 @@ class Impair:
     impairment: Impairment
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Impair all links during the block."""
         lab = context.lab
         assert isinstance(lab, PacketLab)
@@ -77,9 +77,9 @@ class ClockJump:
     ahead_s: int
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Shift the process's wall clock during the block."""
-        directory, process = context.lab.config.witness.data.parent, context.process(self.role)
+        directory, process = context.lab.config.witness.data.parent, context.process_with_role(self.role)
         set_clock(directory, process, self.ahead_s)
         try:
             yield lambda: True
@@ -98,22 +98,22 @@ class KillAtCall:
     call: str
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
         if shutil.which("strace") is None:
             raise UnsupportedHost("killing at a system call requires strace: apt-get install strace")
-        name = context.process(self.role)
+        name = context.process_with_role(self.role)
         pid = context.cluster.supervisor.pids()[name]
         injection = f"inject={self.call}:signal=KILL:when={context.drawn.randint(1, CALLS_MAX)}"
         trace_options = ("-e", f"trace={self.call}", "-e", injection, "-p", str(pid))
         command = ["strace", "-f", "-qq", "-o", "/dev/null", *trace_options]
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as strace:
             try:
-                yield lambda: not runs(pid)
+                yield lambda: not is_process_alive(pid)
             finally:
                 strace.terminate()
                 strace.wait(STRACE_ENDS_WITHIN_S)
-                if not runs(pid):
-                    context.cluster.supervisor.revive(name)
+                if not is_process_alive(pid):
+                    context.cluster.supervisor.restart_killed(name)
 
 
 @dataclass(slots=True, frozen=True)
@@ -123,9 +123,9 @@ class Throttle:
     role: FaultTarget
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Throttle the process during the block."""
-        group, stop_event = context.cluster.supervisor.pids()[context.process(self.role)], Event()
+        group, stop_event = context.cluster.supervisor.pids()[context.process_with_role(self.role)], Event()
 
         def throttle() -> None:
             while not stop_event.wait(PERIOD_S * QUOTA):
@@ -149,8 +149,8 @@ class NoDescriptors:
     role: FaultTarget
 
     @contextmanager
-    def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        name = context.process(self.role)
+    def inject(self, context: FaultContext) -> Iterator[IsOver]:
+        name = context.process_with_role(self.role)
         pid = context.cluster.supervisor.pids()[name]
         open_fds = {int(fd) for fd in os.listdir(f"/proc/{pid}/fd")}
         limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
@@ -159,8 +159,8 @@ class NoDescriptors:
         try:
             yield lambda: True
         finally:
-            if runs(pid):
+            if is_process_alive(pid):
                 with suppress(ProcessLookupError):
                     resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
             else:
-                context.cluster.supervisor.revive(name)
+                context.cluster.supervisor.restart_killed(name)

@@ -23,8 +23,8 @@ import click
 
 from nodes.config.cluster import PROFILES
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.launcher import interrupt_on_signals, undisturbed
-from ops.lab.check_results import CheckFailure, show
+from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from ops.lab.check_results import CheckFailure, print_check_outcome
 from ops.lab.drills.fault_trial import FaultScenario
 from ops.lab.drills.faults import PauseProcess
 from ops.terminal.exit_codes import INTEGRITY, REFUSED
@@ -81,7 +81,7 @@ def links(
         keys_in_table = {"by_topology", "skipped", "relayed"}
         details = {key: value for key, value in outcome.details.items() if key not in keys_in_table}
         outcome = replace(outcome, details=details)
-    show(outcome, output)
+    print_check_outcome(outcome, output)
     if outcome.failures:
         sys.exit(INTEGRITY)
 
@@ -107,7 +107,7 @@ def _run_in_parallel(
                 yield _receive_series(connection, *running.pop(connection))
     finally:
         children = [child for _, child in running.values()]
-        with undisturbed():
+        with ignore_interrupts():
             for child in children:
                 child.terminate()
             for child in children:
@@ -161,7 +161,7 @@ def _row(series: Series) -> dict[str, Any]:
         "runs": len(series.trials),
         "failures": len(series.failures),
         "unavailable ms": f"{median(unavailable_ms):.0f} / {max(unavailable_ms)}" if unavailable_ms else None,
-        "results": sum(trial.verdict.results for trial in series.trials),
+        "results": sum(trial.verdict.result_count for trial in series.trials),
         "expected": f"skipped: {series.skipped}" if series.skipped else series.topology.expected.value,
     }
 

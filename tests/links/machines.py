@@ -20,8 +20,8 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import observe, unreadiness
-from ops.config.directory import next_config, read_processes
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.config.directory import load_next_start_config, read_process_ids
 from ops.lab.check_results import UnsupportedHost
 from tests.fork_server import command_prefix
 from tests.links import network
@@ -72,7 +72,7 @@ class Machines:
         return self._root / machine
 
     def config(self, machine: str = "a") -> ClusterConfig:
-        return next_config(self.home(machine) / "cluster")
+        return load_next_start_config(self.home(machine) / "cluster")
 
     def on(self, machine: str) -> AbstractContextManager[None]:
         """Move this thread to a machine, for example to reach its web interface."""
@@ -107,10 +107,10 @@ class Machines:
         return [json.loads(line) for line in self.run(machine, "aulario allocations --all -o json").splitlines()]
 
     def status(self, machine: str = "a") -> dict:
-        return observe(self.config(machine))
+        return fetch_cluster_status(self.config(machine))
 
     def wait_until_ready(self, machine: str = "a") -> None:
-        wait_for(lambda: unreadiness(self.status(machine)) is None, "a ready cluster")
+        wait_for(lambda: why_cluster_not_ready(self.status(machine)) is None, "a ready cluster")
 
     def stop(self, machine: str) -> None:
         """Press Ctrl-C in the terminal of a machine's long-running command."""
@@ -138,7 +138,7 @@ class Machines:
 
     def _kill(self, machine: str) -> None:
         process = self._running.pop(machine)
-        children = set(read_processes(self.home(machine) / "cluster").values()) if process.poll() is None else set()
+        children = set(read_process_ids(self.home(machine) / "cluster").values()) if process.poll() is None else set()
         for pid in children:  # first, because they would shut down cleanly if their parent died
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)

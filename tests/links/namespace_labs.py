@@ -18,9 +18,9 @@ from typing import Any, Final
 
 from nodes.config.cluster import BOTH, NONE, NONE_EXPOSED, ClusterConfig
 from ops.cluster.supervisor import LaunchOptions
-from ops.config.directory import prepare
+from ops.config.directory import prepare_cluster
 from ops.lab.check_results import UnsupportedHost
-from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, host_of
+from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, host_of_process
 from tests.links import network
 from tests.links.network import HOSTS, SWITCH, control_address, data_address, inside, namespace
 from tests.links.packets import Impairment
@@ -32,7 +32,7 @@ class _Namespaces:
     """Base class of the labs in which each host is a network namespace and uses the default ports."""
 
     def __init__(self, directory: Path, profile: str, faculties: int) -> None:
-        config = prepare(directory, faculties=faculties, pattern=BOTH, overrides={"timing.profile": profile})
+        config = prepare_cluster(directory, faculties=faculties, pattern=BOTH, overrides={"timing.profile": profile})
         servers = []
         for server in config.servers:
             data: dict[str, Any] = {
@@ -59,15 +59,15 @@ class _Namespaces:
             ),
         )
 
-    def surroundings(self, process: str) -> LaunchOptions:
+    def launch_options(self, process: str) -> LaunchOptions:
         """Return launch options that run the process in its host's namespace."""
-        return LaunchOptions(prefix=("ip", "netns", "exec", namespace(host_of(process))))
+        return LaunchOptions(prefix=("ip", "netns", "exec", namespace(host_of_process(process))))
 
-    def on(self, host: str) -> AbstractContextManager[None]:
+    def enter_host(self, host: str) -> AbstractContextManager[None]:
         """Return a context manager that enters the host's namespace."""
         return inside(host)
 
-    def seen_from(self, host: str) -> ClusterConfig:
+    def config_for_host(self, host: str) -> ClusterConfig:
         """Return the cluster's configuration, whose addresses are the same on every host."""
         return self.config
 
@@ -75,7 +75,7 @@ class _Namespaces:
 class BridgeLab(_Namespaces):
     """Three network namespaces connected by a Linux bridge."""
 
-    def cut(self, links: Collection[Link]) -> None:
+    def block_links(self, links: Collection[Link]) -> None:
         """Block exactly these links, atomically in one nftables transaction."""
         rules = [f"ip saddr {_address(source)} ip daddr {_address(target)} drop" for source, target in links]
         lines = ["table bridge faults", "delete table bridge faults"]
@@ -92,7 +92,7 @@ class PacketLab(_Namespaces):
         super().__init__(directory, profile, faculties)
         self._switch = switch
 
-    def cut(self, links: Collection[Link]) -> None:
+    def block_links(self, links: Collection[Link]) -> None:
         """Block exactly these links."""
         raise UnsupportedHost("links are cut on a bridge")
 

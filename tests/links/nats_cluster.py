@@ -22,14 +22,14 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.jetstream.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.jetstream_setup import fill_stream, program_path
+from ops.cluster.jetstream_setup import fill_stream, find_nats_server
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.cluster.status_polling import label, observe
-from ops.config.directory import prepare
+from ops.cluster.status_polling import fetch_cluster_status, process_label
+from ops.config.directory import prepare_cluster
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.lab.consistency_check import drain, judge, until
+from ops.lab.consistency_check import check_consistency, drain_load, poll_until
 from ops.lab.drills.fault_trial import await_ready, longest_gap_us
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.crash.disks import scratch
 from tests.prove.command import command, replay, start
 
@@ -51,7 +51,7 @@ class Nats:
     """A cluster of three NATS servers."""
 
     def __init__(self, directory: Path) -> None:
-        base_port = free_base_port()
+        base_port = find_free_base_port()
         routes = ", ".join(f"nats://127.0.0.1:{base_port + 10 + index}" for index in SERVERS)
         self.directory = directory
         self.engine = JetStreamConfig(tuple(f"nats://127.0.0.1:{base_port + index}" for index in SERVERS), "proof", 3)
@@ -71,7 +71,7 @@ class Nats:
         for index in SERVERS:
             if index not in self.running:
                 with (self.directory / f"n{index}.log").open("ab") as log:
-                    command_line = [program_path(), "--config", str(self.directory / f"n{index}.conf")]
+                    command_line = [find_nats_server(), "--config", str(self.directory / f"n{index}.conf")]
                     self.running[index] = subprocess.Popen(command_line, stdout=log, stderr=log)
 
     def kill(self, *indexes: int) -> None:
@@ -108,7 +108,7 @@ class Proof:
     def wait_for_results(self) -> bool:
         """Return whether requests sent from now on receive results in time."""
         count = self.load.journal.statuses.total() + self.load.in_flight + FURTHER_RESULTS
-        return until(lambda: self.load.journal.statuses.total() > count, RESULT_WITHIN_S, [self.load])
+        return poll_until(lambda: self.load.journal.statuses.total() > count, RESULT_WITHIN_S, [self.load])
 
     def kill_leader(self) -> None:
         self.nats.kill(self.nats.leader())
@@ -128,11 +128,11 @@ class Proof:
 
     def kill_primary_too(self) -> None:
         """Kill the NATS leader and the primary together, as if they shared a machine."""
-        primary = next(server for server in observe(self.cluster.config)["servers"] if server["active"])
+        primary = next(server for server in fetch_cluster_status(self.cluster.config)["servers"] if server["active"])
         self.nats.kill(self.nats.leader())
         os.kill(primary["pid"], signal.SIGKILL)
         self.wait_for_results()
-        self.cluster.supervisor.revive(label(primary))
+        self.cluster.supervisor.restart_killed(process_label(primary))
 
     def put_back(self) -> None:
         """Restart all NATS servers with an older copy of their data."""
@@ -161,7 +161,9 @@ def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
     with scratch() as directory, ExitStack() as stack:
         nats = stack.enter_context(closing(Nats(directory)))
         cluster_directory = directory / "cluster"
-        witness_config = prepare(cluster_directory, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides={})
+        witness_config = prepare_cluster(
+            cluster_directory, base_port=find_free_base_port(), faculties=2, pattern=BOTH, overrides={}
+        )
         with running_cluster(cluster_directory, witness_config) as cluster:
             load = SustainedLoad(witness_config, programs=2, clients=2, seed=seed, rest_ms=REST_MS)
             load.start()
@@ -180,8 +182,8 @@ def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
                 pauses[f"{fault.__name__} ms"] = longest_gap_us(load.journal.spans, injected_us) // 1_000
                 nats.start()
                 await_ready(cluster)
-            drain(config, [load])
-        problems += judge(config, [load], 0).broken()
+            drain_load(config, [load])
+        problems += check_consistency(config, [load], 0).violation_messages()
     failures = tuple(CheckFailure(problem, replay(NAME, count, seed)) for problem in problems)
     details = {"seed": seed, "results": load.journal.statuses.total(), **pauses}
     return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - started_s, 1), details)

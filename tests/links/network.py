@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from ops.cluster.launcher import undisturbed
+from ops.cluster.launcher import ignore_interrupts
 from ops.lab.check_results import UnsupportedHost
 from tests.links.orphans import is_gone
 
@@ -102,7 +102,7 @@ def hosts(wire: Callable[[], None]) -> Iterator[None]:
         with inside(SWITCH):
             yield
     finally:
-        with undisturbed():
+        with ignore_interrupts():
             for name in names:
                 _remove(namespace(name))
 

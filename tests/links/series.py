@@ -14,7 +14,7 @@ from ops.cluster.supervisor import Surround
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.drills.environments import OpenLab
 from ops.lab.drills.fault_trial import ClientCounts, FaultScenario
-from ops.lab.drills.tcp_relay_environment import loopback_lab
+from ops.lab.drills.tcp_relay_environment import tcp_relay_environment
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import CommandExit
 from tests.links.faults import ClockJump, Impair
@@ -60,7 +60,7 @@ def run_series(topology: FaultScenario, repeat: int, profile: str, seed: int, *,
 
 def _lab_for(topology: FaultScenario, *, loopback: bool) -> OpenLab:
     if loopback:
-        return loopback_lab
+        return tcp_relay_environment
     return packet_lab if any(isinstance(fault, Impair) for fault in topology.faults) else bridge_lab
 
 
@@ -79,7 +79,7 @@ def _trials(series: Series, open_lab: OpenLab, seeds: Iterator[int], profile: st
             try:
                 if cluster is None:
                     lab = stack.enter_context(open_lab(directory, profile, FACULTIES))
-                    surroundings: Surround = lab.surroundings
+                    surroundings: Surround = lab.launch_options
                     if any(isinstance(fault, ClockJump) for fault in topology.faults):
                         surroundings = with_wall_clocks(directory, surroundings)
                     cluster = stack.enter_context(running_cluster(directory, lab.config, surroundings))
@@ -102,7 +102,7 @@ def _summarize_series(series: Series) -> dict[str, Any]:
         "expected": series.topology.expected.value,
         "runs": len(series.trials),
         "failures": len(series.failures),
-        "results": sum(trial.verdict.results for trial in series.trials),
+        "results": sum(trial.verdict.result_count for trial in series.trials),
         "unavailable_max_ms": round(max(trial.unavailable_ms for trial in series.trials)),
     }
 

@@ -16,9 +16,9 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.lab.consistency_check import drain, head_seq, judge
-from ops.lab.drills.environments import plain_lab
-from ops.lab.drills.fault_trial import ClientCounts, under_load
+from ops.lab.consistency_check import check_consistency, drain_load, head_seq
+from ops.lab.drills.environments import direct_link_environment
+from ops.lab.drills.fault_trial import ClientCounts, run_load_generators
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json
@@ -43,17 +43,17 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     client_counts = ClientCounts(PROGRAMS, clients, beside_servers=0, window=WINDOW)
     with (
         scratch_directory("soak") as scratch,
-        plain_lab(scratch.path, profile, FACULTIES) as lab,
+        direct_link_environment(scratch.path, profile, FACULTIES) as lab,
         running_cluster(scratch.path, lab.config) as cluster,
     ):
         started_s, start_seq = time.monotonic(), head_seq(lab.config)
-        with under_load(lab, client_counts, secrets.randbits(32)) as loads:
+        with run_load_generators(lab, client_counts, secrets.randbits(32)) as loads:
             _watch(cluster, loads, started_s + seconds)
             elapsed_s = time.monotonic() - started_s
             results = loads[0].journal.statuses.total()
-            drain(lab.config, loads)
-        verdict = judge(lab.config, loads, start_seq)
-        scratch.is_kept = bool(verdict.broken())
+            drain_load(lab.config, loads)
+        verdict = check_consistency(lab.config, loads, start_seq)
+        scratch.is_kept = bool(verdict.violation_messages())
     summary: dict[str, Any] = {
         "seconds": round(elapsed_s, 1),
         "results_per_second": round(results / elapsed_s),
@@ -72,7 +72,7 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     else:
         for key, value in summary.items():
             click.echo(f"{key:<22} {value}")
-    if problems := verdict.broken():
+    if problems := verdict.violation_messages():
         raise CommandExit(f"{'; '.join(problems)}; the cluster is kept in {scratch.path}", INTEGRITY)
 
 
@@ -82,9 +82,9 @@ def _watch(cluster: RunningCluster, loads: list[SustainedLoad], until_s: float) 
         for load in loads:
             if load.failure is not None:
                 raise load.failure
-        exited = cluster.supervisor.turn()
+        exited = cluster.supervisor.poll_exited()
         if exited:
-            raise cluster.supervisor.failure(exited[0])
+            raise cluster.supervisor.exit_error(exited[0])
         time.sleep(TURN_S)
 
 

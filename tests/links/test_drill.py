@@ -10,10 +10,15 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.launcher import running_cluster
-from ops.lab.consistency_check import epoch_of
+from ops.lab.consistency_check import highest_epoch
 from ops.lab.drills import rolling_restart
-from ops.lab.drills.environments import plain_lab
-from ops.lab.drills.fault_trial import ClientCounts, set_scene, set_scene_at_full_load, under_load
+from ops.lab.drills.environments import direct_link_environment
+from ops.lab.drills.fault_trial import (
+    ClientCounts,
+    prepare_fault_context,
+    prepare_fault_context_under_load,
+    run_load_generators,
+)
 from ops.lab.drills.faults import FaultTarget
 from ops.lab.scratch_directory import scratch_directory
 from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
@@ -75,19 +80,19 @@ def test_freeze_too_short_to_trigger_a_failover_is_a_usage_error() -> None:
 def test_drill_waits_for_a_dropped_backup_to_rejoin_before_injecting_a_fault() -> None:
     with (
         scratch_directory("drill") as scratch,
-        plain_lab(scratch.path, "default", 1) as lab,
-        running_cluster(scratch.path, lab.config, lab.surroundings) as cluster,
+        direct_link_environment(scratch.path, "default", 1) as lab,
+        running_cluster(scratch.path, lab.config, lab.launch_options) as cluster,
     ):
-        initial_scene = set_scene(lab, cluster, random.Random(1))
-        to_restart = [initial_scene.process(FaultTarget.BACKUP)]
+        initial_scene = prepare_fault_context(lab, cluster, random.Random(1))
+        to_restart = [initial_scene.process_with_role(FaultTarget.BACKUP)]
 
         class RestartDuringDelay(random.Random):
             def uniform(self, a: float, b: float) -> float:
                 if to_restart:
-                    cluster.supervisor.renew(to_restart.pop())
-                    wait_for(lambda: epoch_of(lab.config) > initial_scene.epoch, "the backup has dropped out")
+                    cluster.supervisor.restart_gracefully(to_restart.pop())
+                    wait_for(lambda: highest_epoch(lab.config) > initial_scene.epoch, "the backup has dropped out")
                 return 0
 
-        with under_load(lab, ClientCounts(1, 1, 0, 1, rest_ms=50), seed=1) as loads:
-            scene = set_scene_at_full_load(lab, cluster, RestartDuringDelay(), loads, (0, 0))
+        with run_load_generators(lab, ClientCounts(1, 1, 0, 1, rest_ms=50), seed=1) as loads:
+            scene = prepare_fault_context_under_load(lab, cluster, RestartDuringDelay(), loads, (0, 0))
             assert scene.epoch >= initial_scene.epoch + 2, "the backup must have left and joined again"

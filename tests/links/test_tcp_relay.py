@@ -38,7 +38,7 @@ def test_holding_one_direction_does_not_block_the_other(connection: RelayedConne
     held_end, passing_end = (
         (connection.client, connection.server) if direction is Direction.UP else (connection.server, connection.client)
     )
-    connection.relay.hold(direction)
+    connection.relay.stall_traffic(direction)
     held_end.sendall(b"later")
     passing_end.sendall(b"now")
     assert held_end.recv(100) == b"now"
@@ -46,18 +46,18 @@ def test_holding_one_direction_does_not_block_the_other(connection: RelayedConne
     with pytest.raises(BlockingIOError):
         passing_end.recv(100)
     passing_end.settimeout(WITHIN_S)
-    connection.relay.hold()
+    connection.relay.stall_traffic()
     assert passing_end.recv(100) == b"later"
 
 
 def test_cutting_the_relay_breaks_the_connection(connection: RelayedConnection) -> None:
-    connection.relay.cut()
+    connection.relay.disconnect_and_refuse()
     assert connection.client.recv(100) == b""
     assert connection.server.recv(100) == b""
 
 
 def test_closing_the_relay_closes_a_held_connection(connection: RelayedConnection) -> None:
-    connection.relay.hold(*Direction)
+    connection.relay.stall_traffic(*Direction)
     connection.client.sendall(b"never mind")
     connection.relay.close()
     assert connection.client.recv(100) == b""

@@ -29,7 +29,7 @@ def test_client_results_stay_valid_under_link_faults(name: str) -> None:
         pytest.skip(series.skipped)
     assert series.failures == []
     (trial,) = series.trials
-    assert trial.verdict.results > 0
+    assert trial.verdict.result_count > 0
 
 
 @pytest.mark.prove

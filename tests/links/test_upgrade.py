@@ -73,7 +73,7 @@ class ReleasedCluster:
     def upgrade(self, machine, name):
         self._upgraded.add(name)
         with self.machines.on(machine):
-            self._supervisors[machine].renew(name)
+            self._supervisors[machine].restart_gracefully(name)
         self.machines.wait_until_ready()
 
     def finish_upgrade(self, machine, other_machine):

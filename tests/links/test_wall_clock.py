@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.supervisor import plainly
+from ops.cluster.supervisor import default_launch_options
 from ops.lab.check_results import UnsupportedHost
 from tests.links.wall_clock import set_clock, with_wall_clocks
 
@@ -25,7 +25,7 @@ for _ in range(2):
 @pytest.mark.parametrize("ahead_s", [HOUR_S, -HOUR_S])
 def test_injected_clock_jump_affects_only_the_wall_clock(tmp_path: Path, ahead_s: int) -> None:
     try:
-        surroundings = with_wall_clocks(tmp_path, plainly)
+        surroundings = with_wall_clocks(tmp_path, default_launch_options)
     except UnsupportedHost as error:
         pytest.skip(str(error))
     environ = {**os.environ, **surroundings("one").environ}

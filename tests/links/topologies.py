@@ -7,7 +7,7 @@ from itertools import permutations
 from typing import Final
 
 from ops.lab.drills.fault_trial import ExpectedBehavior, FaultScenario
-from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
+from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, bidirectional_links
 from tests.links.faults import ClockJump, Flap, Impair, KillAtCall, NoDescriptors, Throttle
 from tests.links.packets import Impairment
 
@@ -29,17 +29,23 @@ def _topologies() -> Iterator[FaultScenario]:
 
 
 def _links_between_two() -> Iterator[FaultScenario]:
-    yield FaultScenario("primary-backup", (CutLinks(both(PRIMARY, BACKUP)),), ExpectedBehavior.ALONE, BACKUP)
+    yield FaultScenario(
+        "primary-backup", (CutLinks(bidirectional_links(PRIMARY, BACKUP)),), ExpectedBehavior.ALONE, BACKUP
+    )
     for source, target in permutations((PRIMARY, BACKUP)):
         yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.ALONE, BACKUP)
     for server in (PRIMARY, BACKUP):
-        yield FaultScenario(f"{server}-witness", (CutLinks(both(server, WITNESS)),), ExpectedBehavior.UNDISTURBED)
+        yield FaultScenario(
+            f"{server}-witness", (CutLinks(bidirectional_links(server, WITNESS)),), ExpectedBehavior.UNDISTURBED
+        )
         for source, target in permutations((server, WITNESS)):
             yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.UNDISTURBED)
-    yield FaultScenario("primary-clients", (CutLinks(both(PRIMARY, CLIENTS)),), ExpectedBehavior.WAITS)
+    yield FaultScenario("primary-clients", (CutLinks(bidirectional_links(PRIMARY, CLIENTS)),), ExpectedBehavior.WAITS)
     for source, target in permutations((PRIMARY, CLIENTS)):
         yield FaultScenario(f"{source}-to-{target}", (CutLinks(((source, target),)),), ExpectedBehavior.WAITS)
-    yield FaultScenario("backup-clients", (CutLinks(both(BACKUP, CLIENTS)),), ExpectedBehavior.UNDISTURBED)
+    yield FaultScenario(
+        "backup-clients", (CutLinks(bidirectional_links(BACKUP, CLIENTS)),), ExpectedBehavior.UNDISTURBED
+    )
 
 
 def _hosts_cut_off() -> Iterator[FaultScenario]:
@@ -50,30 +56,42 @@ def _hosts_cut_off() -> Iterator[FaultScenario]:
     }
     for role, expected in expected_by_role.items():
         minority = None if role is WITNESS else role
-        yield FaultScenario(f"{role}-cut-off", (CutLinks(both(role, EVERYONE)),), expected, minority)
+        yield FaultScenario(f"{role}-cut-off", (CutLinks(bidirectional_links(role, EVERYONE)),), expected, minority)
         yield FaultScenario(f"{role}-mute", (CutLinks(((role, EVERYONE),)),), expected, minority)
     yield FaultScenario("backup-deaf", (CutLinks(((EVERYONE, BACKUP),)),), ExpectedBehavior.ALONE, BACKUP)
     yield FaultScenario("witness-deaf", (CutLinks(((EVERYONE, WITNESS),)),), ExpectedBehavior.UNDISTURBED)
     yield FaultScenario(
-        "backup-cut-off-long", (CutLinks(both(BACKUP, EVERYONE)),), ExpectedBehavior.ALONE, BACKUP, LONG_MS
+        "backup-cut-off-long",
+        (CutLinks(bidirectional_links(BACKUP, EVERYONE)),),
+        ExpectedBehavior.ALONE,
+        BACKUP,
+        LONG_MS,
     )
     # Whether the primary's shrink request reaches the witness depends on what TCP sends without acknowledgements.
     yield FaultScenario("primary-deaf", (CutLinks(((EVERYONE, PRIMARY),)),), ExpectedBehavior.SAFE, PRIMARY)
     yield FaultScenario(
         "primary-with-clients",
-        (CutLinks((*both(PRIMARY, BACKUP), *both(PRIMARY, WITNESS))),),
+        (CutLinks((*bidirectional_links(PRIMARY, BACKUP), *bidirectional_links(PRIMARY, WITNESS))),),
         ExpectedBehavior.TAKEOVER,
         PRIMARY,
     )
-    servers_apart = (*both(PRIMARY, BACKUP), *both(PRIMARY, WITNESS), *both(BACKUP, WITNESS))
+    servers_apart = (
+        *bidirectional_links(PRIMARY, BACKUP),
+        *bidirectional_links(PRIMARY, WITNESS),
+        *bidirectional_links(BACKUP, WITNESS),
+    )
     yield FaultScenario("all-apart", (CutLinks(servers_apart),), ExpectedBehavior.WAITS, PRIMARY)
 
 
 def _bad_links() -> Iterator[FaultScenario]:
     yield FaultScenario(
-        "flapping-primary-backup", (Flap(CutLinks(both(PRIMARY, BACKUP)), FLAP_MS),), ExpectedBehavior.SAFE
+        "flapping-primary-backup",
+        (Flap(CutLinks(bidirectional_links(PRIMARY, BACKUP)), FLAP_MS),),
+        ExpectedBehavior.SAFE,
     )
-    yield FaultScenario("flapping-primary", (Flap(CutLinks(both(PRIMARY, EVERYONE)), FLAP_MS),), ExpectedBehavior.SAFE)
+    yield FaultScenario(
+        "flapping-primary", (Flap(CutLinks(bidirectional_links(PRIMARY, EVERYONE)), FLAP_MS),), ExpectedBehavior.SAFE
+    )
     yield FaultScenario("loss", (Impair(Impairment(loss=0.1)),), ExpectedBehavior.SAFE)
     yield FaultScenario("delay", (Impair(Impairment(delay_ms=200)),), ExpectedBehavior.SAFE)
     yield FaultScenario("jitter", (Impair(Impairment(jitter_ms=200)),), ExpectedBehavior.SAFE)

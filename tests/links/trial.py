@@ -10,7 +10,14 @@ from typing import Final
 
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster
-from ops.lab.consistency_check import ConsistencyReport, at_rest, drain, head_seq, judge, until
+from ops.lab.consistency_check import (
+    ConsistencyReport,
+    are_servers_converged,
+    check_consistency,
+    drain_load,
+    head_seq,
+    poll_until,
+)
 from ops.lab.drills.environments import DrillEnvironment
 from ops.lab.drills.fault_trial import (
     HEALED_WITHIN_S,
@@ -19,14 +26,14 @@ from ops.lab.drills.fault_trial import (
     ExpectedBehavior,
     FaultScenario,
     FaultTimeline,
-    asked_and_answered,
     await_ready,
+    count_completed_during_fault,
+    count_minority_results,
+    inject_faults,
     longest_gap_us,
-    minority_results,
-    rush,
-    set_scene,
-    strike,
-    under_load,
+    prepare_fault_context,
+    run_load_generators,
+    send_burst,
 )
 from ops.lab.drills.faults import CutLinks, FaultContext, FaultTarget
 from tests.links.faults import ClockJump, Flap
@@ -64,18 +71,18 @@ def run_trial(
 
     Raises CommandExit if a process exits unexpectedly or the cluster does not recover, and UnsupportedHost.
     """
-    scene = set_scene(lab, cluster, random.Random(f"{topology.name} {seed}"))
-    until(lambda: at_rest(lab.config, scene.epoch), HEALED_WITHIN_S, ())
+    scene = prepare_fault_context(lab, cluster, random.Random(f"{topology.name} {seed}"))
+    poll_until(lambda: are_servers_converged(lab.config, scene.epoch), HEALED_WITHIN_S, ())
     start_seq = head_seq(lab.config)
-    with under_load(lab, clients, seed) as loads:
-        rush(loads)
+    with run_load_generators(lab, clients, seed) as loads:
+        send_burst(loads)
         hold_ms = max(lab.config.timing.grace_ms + HELD_BEYOND_GRACE_MS, topology.hold_ms)
-        timeline = strike(scene, topology, loads, hold_ms)
+        timeline = inject_faults(scene, topology, loads, hold_ms)
         heal_started_s = time.monotonic()
         await_ready(cluster)
         heal_ms = (time.monotonic() - heal_started_s) * 1_000
-        drain(lab.config, loads)
-    verdict = judge(lab.config, loads, start_seq)
+        drain_load(lab.config, loads)
+    verdict = check_consistency(lab.config, loads, start_seq)
     failover_epoch = next((epoch for epoch in verdict.epochs if epoch.cause == "failover"), None)
     return Trial(
         verdict=verdict,
@@ -85,7 +92,7 @@ def run_trial(
         unavailable_ms=longest_gap_us(loads[0].journal.spans, timeline.began_us) / 1_000,
         heal_ms=heal_ms,
         failures=[
-            *verdict.broken(),
+            *verdict.violation_messages(),
             *_behavior_problems(scene, topology, timeline, verdict, loads),
             *_recovery_problems(topology, heal_ms),
         ],
@@ -112,12 +119,12 @@ def _behavior_problems(
         yield f"{scene.primary} did not shrink first: {epoch_changes}"
     if expected is ExpectedBehavior.TAKEOVER and epoch_changes[:1] != [("failover", scene.backup)]:
         yield f"{scene.backup} did not take over first: {epoch_changes}"
-    results_during_fault = asked_and_answered(loads[0].journal.spans, timeline)
-    if expected.serves and not results_during_fault:
+    results_during_fault = count_completed_during_fault(loads[0].journal.spans, timeline)
+    if expected.stays_available and not results_during_fault:
         yield "no result while the fault lasted"
     if expected is ExpectedBehavior.WAITS and results_during_fault:
         yield f"{results_during_fault} results, though no server may decide"
-    minority_count = minority_results(scene, topology, timeline, loads)
+    minority_count = count_minority_results(scene, topology, timeline, loads)
     if minority_count:
         yield f"{minority_count} results on the side of the {topology.minority}, a minority"
     roles_with_clock_jump = [fault.role for fault in topology.faults if isinstance(fault, ClockJump)]

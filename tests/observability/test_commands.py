@@ -14,9 +14,9 @@ from click.testing import CliRunner
 from ops.chat.bootstrap import ensure_config
 from ops.cli import cli
 from ops.cluster.prometheus import command
-from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_port
-from ops.config.directory import prepare
-from ops.lab.scratch_directory import free_base_port
+from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, prometheus_port
+from ops.config.directory import prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.observability.promtool import check_rule_tests
 from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY
@@ -65,16 +65,16 @@ def test_port_in_use_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     program = tmp_path / "prometheus"
     program.touch(mode=0o700)
     monkeypatch.setenv("PATH", str(tmp_path))
-    config = prepare(tmp_path / "c", base_port=free_base_port(), faculties=1, overrides={})
-    with socket.create_server(("127.0.0.1", listen_port(config))):
+    config = prepare_cluster(tmp_path / "c", base_port=find_free_base_port(), faculties=1, overrides={})
+    with socket.create_server(("127.0.0.1", prometheus_port(config))):
         error = command_error("prometheus", "--dir", tmp_path / "c")
-    assert str(error) == f"prometheus cannot listen on 127.0.0.1:{listen_port(config)}: Address already in use"
+    assert str(error) == f"prometheus cannot listen on 127.0.0.1:{prometheus_port(config)}: Address already in use"
     assert error.exit_code == UNREACHABLE
 
 
 def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(tmp_path: Path) -> None:
-    config = prepare(tmp_path, base_port=30_000, faculties=2, overrides={})
-    assert listen_port(config) == 30_199
+    config = prepare_cluster(tmp_path, base_port=30_000, faculties=2, overrides={})
+    assert prometheus_port(config) == 30_199
     written = CliRunner().invoke(cli, ["prometheus", "--dir", str(tmp_path), "--interval-s", "7", "--write-only"])
     assert written.output == f"{tmp_path}/prometheus/prometheus.yml\n"
     text = Path(written.output.strip()).read_text()
@@ -90,7 +90,7 @@ def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(t
 
 
 def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
-    rooms = prepare(tmp_path, base_port=30_000, faculties=1, overrides={})
+    rooms = prepare_cluster(tmp_path, base_port=30_000, faculties=1, overrides={})
     chat = ensure_config(rooms, tmp_path)
     targets = {}
     for directory, *options in ((tmp_path,), (tmp_path, "--chat"), (chat,)):
@@ -112,7 +112,7 @@ def scraped(values: Iterable[int]) -> str:
 
 @pytest.mark.parametrize("interval_s", [INTERVAL_S, 16, 35, INTERVAL_S_MAX])
 def test_rate_alerts_fire_at_every_scrape_interval(tmp_path: Path, interval_s: int) -> None:
-    prepare(tmp_path, base_port=30_000, faculties=1, overrides={})
+    prepare_cluster(tmp_path, base_port=30_000, faculties=1, overrides={})
     arguments = ["prometheus", "--dir", str(tmp_path), "--interval-s", str(interval_s), "--write-only"]
     written = Path(CliRunner().invoke(cli, arguments).output.strip())
     duration_s = max(360, 30 * interval_s)  # long enough for a false alert after the single event, too

@@ -16,14 +16,14 @@ from nodes.process.exporter import HttpExporter
 from ops.chat.bootstrap import ensure_config
 from ops.cluster.prometheus import gateway as gateway_module
 from ops.cluster.prometheus.gateway import MetricsGateway
-from ops.config.directory import config_in_force, prepare
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import config_in_force, prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port
 from tests.waiting import WITHIN_S
 
 
 @pytest.fixture
 def config(tmp_path):
-    return prepare(tmp_path, base_port=free_base_port(), faculties=1, overrides={})
+    return prepare_cluster(tmp_path, base_port=find_free_base_port(), faculties=1, overrides={})
 
 
 @pytest.fixture

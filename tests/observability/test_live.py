@@ -22,12 +22,12 @@ import pytest
 from nodes.config.web_interfaces import web_interfaces
 from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend, run_crowd
+from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.cluster.prometheus.command import is_ready
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import (
     BOARDS,
@@ -97,7 +97,7 @@ def send_requests(running):
     request = ProgramRequest("Algebra", CLASSROOMS_PER_REQUEST, 0)
     requests = [RequestToSend(faculty, request) for faculty in config.faculties] * REQUESTS_PER_FACULTY
     with context() as sockets:
-        return run_crowd(config, requests, 2, sockets, security.__getitem__, lambda _: None)
+        return run_concurrently(config, requests, 2, sockets, security.__getitem__, lambda _: None)
 
 
 def await_scrapes_and_rules(url):
@@ -251,7 +251,7 @@ def check_switchover_panels(url):
 
 def restart_prometheus_without_servers(running):
     servers = running.complete_status()["servers"]
-    running.kill(read_processes(running.directory)["prometheus"])
+    running.kill(read_process_ids(running.directory)["prometheus"])
     for server in servers:
         running.kill(server["pid"])
     running.start_process("prometheus")

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from nodes.chat.quorum_client import COPIES
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.observability.dashboard import RANGES_S, stat
 from tests.observability.queries import (
     MESSAGES_BOARD,
@@ -45,7 +45,7 @@ def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
         url = running.ready["prometheus"]["url"]
         wait_for(lambda: numbers(url, "sum(up)") == [3 + 1 + COPIES + 1], "a first scrape of every process")
         asyncio.run(write(running))
-        prometheus = read_processes(running.directory)["prometheus"]
+        prometheus = read_process_ids(running.directory)["prometheus"]
         yield running
     assert not Path(f"/proc/{prometheus}").exists(), "Prometheus ends with the cluster"
 

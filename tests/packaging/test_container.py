@@ -18,9 +18,9 @@ from packaging.requirements import Requirement
 from nodes.config.web_interfaces import PAGES_PORT as WEB_PORT
 from ops.cli import cli
 from ops.cluster.prometheus import command as prometheus
-from ops.cluster.prometheus.rules import RULE_FILES, rules_yml
+from ops.cluster.prometheus.rules import RULE_FILES, render_rules_yml
 from ops.cluster.supervisor import STOP_WITHIN_S
-from ops.config.directory import prepare
+from ops.config.directory import prepare_cluster
 from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[2]
@@ -88,7 +88,7 @@ def test_compose_stop_grace_period_exceeds_the_cluster_shutdown_timeout():
 
 def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
     monkeypatch.setenv(only_match(r"- (AULARIO_\w+)", SERVICES["aulario"]), "America/Bogota")
-    assert prepare(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
+    assert prepare_cluster(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
 
 
 @pytest.mark.parametrize("service", ["prometheus", "grafana"])
@@ -106,7 +106,9 @@ def test_compose_monitoring_settings_match_those_of_the_prometheus_command():
     interval_s = int(only_match(r"scrape_interval: (\d+)s", scraping))
     assert tuple(re.findall(r"- (\w+\.yml)", scraping)) == RULE_FILES
     for name in RULE_FILES:
-        assert rules_yml(name, interval_s) == SCRAPING.with_name(name).read_text(), "a range spans too few scrapes"
+        assert render_rules_yml(name, interval_s) == SCRAPING.with_name(name).read_text(), (
+            "a range spans too few scrapes"
+        )
     assert tuple(re.findall(r"--storage.tsdb.retention\S+", COMPOSE)) == prometheus.RETENTION
     assert only_match(r"image: (.+)", SERVICES["grafana"]) == prometheus.GRAFANA_IMAGE
     variables = re.findall(r"\$(\w+)", (ROOT / "grafana/provisioning/datasources/prometheus.yml").read_text())

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from urllib.request import urlopen
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.page_reader import signed_in
 from tests.packaging.environments import Environment
 from tests.waiting import WITHIN_S
@@ -33,7 +33,7 @@ def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
 
 
 def test_installed_package_serves_the_web_pages(from_wheel: Environment) -> None:
-    process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", free_base_port())
+    process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", find_free_base_port())
     assert process.returncode == 0, process.stderr
     # The web server lowers its priority, so on a busy machine it would take a minute to compile its modules.
     assert from_wheel.run("python", "-c", "import ops.web.process").returncode == 0

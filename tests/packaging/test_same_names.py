@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.packaging.environments import REPOSITORY, Environment
 from tests.waiting import WITHIN_S
 
@@ -45,7 +45,7 @@ def test_plain_import_gets_the_third_party_package(shared: Environment) -> None:
 def test_cluster_runs_when_third_party_packages_have_the_same_names(shared: Environment, tmp_path: Path) -> None:
     """The third-party packages are also in the current directory of every process."""
     create_same_named_packages(tmp_path)
-    options = ("--dir", "cluster", "--base-port", str(free_base_port()), "--faculties", "1", "--profile", "slow")
+    options = ("--dir", "cluster", "--base-port", str(find_free_base_port()), "--faculties", "1", "--profile", "slow")
     with subprocess.Popen(
         [shared.directory / "bin/aulario", "up", *options, "-o", "json"], cwd=tmp_path, env=shared.environ,
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,

@@ -13,8 +13,8 @@ from es.name_validation import is_filename_safe, is_name
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
-from nodes.config.cluster import PROFILES, ClusterConfig, one_host
-from nodes.keys.key_management import LOCAL, make_missing, nodes_of
+from nodes.config.cluster import PROFILES, ClusterConfig, single_host_config
+from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals
 from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind
 from nodes.process import logs
 from nodes.replication import server, witness
@@ -76,7 +76,7 @@ def command_of(payload: bytes) -> Credit | ReadTotal | None:
 
 def cluster(directory: str, base_port: str) -> ClusterConfig:
     """Describe a cluster of two servers and a witness on this host."""
-    return one_host(
+    return single_host_config(
         Path(directory), cluster_id="ledger", faculties=0, base_port=int(base_port), timing=PROFILES["slow"]
     )
 
@@ -84,7 +84,7 @@ def cluster(directory: str, base_port: str) -> ClusterConfig:
 def make(config: ClusterConfig) -> None:
     """Create the empty logs, the witness's register and all keys."""
     initialise(config)
-    make_missing(config.keys, (*nodes_of(config), *LOCAL, TELLER))
+    create_missing_keys(config.keys, (*node_principals(config), *LOCAL, TELLER))
 
 
 def main(directory: str, base_port: str, name: str) -> None:

@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
 from tests.pseudo_terminal import pseudo_terminal
@@ -61,7 +61,7 @@ class Reader:
         self._terminals = 0
         self._real_ids: dict[str, str] = {}
         home.mkdir(exist_ok=True)
-        base_port = base_port or free_base_port()
+        base_port = base_port or find_free_base_port()
         programs = home.parent / "bin"
         programs.mkdir()
         (programs / "aulario").write_text(
@@ -86,7 +86,7 @@ class Reader:
     def wait_ready(self) -> None:
         """Wait until the cluster is ready and its logs are signed, as they would be for a human reader."""
         config = config_in_force(self.home / "cluster")
-        wait_for(lambda: unreadiness(observe(config)) is None, "a ready cluster")
+        wait_for(lambda: why_cluster_not_ready(fetch_cluster_status(config)) is None, "a ready cluster")
         for server in config.servers:
             wait_for(lambda http=server.http: is_signed(http), f"signatures of {server.name}")
 

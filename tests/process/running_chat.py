@@ -12,7 +12,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from nodes.chat.clients import Advertiser, Censor, ChatEvent, User
 from nodes.chat.principals import ADVERTISER, CENSOR, MANAGER, USER
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets, open_sockets
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.config.directory import config_path
@@ -31,7 +31,7 @@ class RunningChat(RunningCluster):
         """Write the chat's configuration and start the cluster."""
         self.directory.mkdir(parents=True)
         config = new_config(self.directory, "chat", self.base_port)
-        config_path(self.directory).write_text(render(config, self.directory), encoding="utf-8")
+        config_path(self.directory).write_text(render_toml(config, self.directory), encoding="utf-8")
         super().start()
 
     def part(self, name: str) -> dict[str, Any]:

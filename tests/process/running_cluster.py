@@ -20,9 +20,9 @@ import pytest
 
 from nodes.config.cluster import BASE_PORTS, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_status, observe, processes_in, unreadiness
+from ops.cluster.status_polling import fetch_cluster_status, fetch_status, process_entries, why_cluster_not_ready
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.command import aulario as aulario
@@ -95,7 +95,7 @@ class RunningCluster:
         self._up: subprocess.Popen[str] | None = None
         self._own: list[subprocess.Popen[str]] = []
         self._frozen: set[int] = set()
-        self.base_port = free_base_port(CHAT_PORTS if "--chat" in options else BASE_PORTS)
+        self.base_port = find_free_base_port(CHAT_PORTS if "--chat" in options else BASE_PORTS)
         self.ready: dict[str, Any] = {}
 
     def start(self) -> None:
@@ -136,14 +136,14 @@ class RunningCluster:
 
     def status(self) -> dict[str, Any]:
         """Return the parsed JSON output of `aulario status`."""
-        return observe(self.config)
+        return fetch_cluster_status(self.config)
 
     def complete_status(self) -> dict[str, Any]:
         """Wait until every process responds, and return that status. On a busy machine, one may miss a request."""
 
         def complete() -> dict[str, Any] | None:
             status = self.status()
-            return status if all(process["alive"] for process in processes_in(status)) else None
+            return status if all(process["alive"] for process in process_entries(status)) else None
 
         return wait_for(complete, "a response from every process")
 
@@ -177,7 +177,10 @@ class RunningCluster:
 
     def wait_ready(self) -> None:
         """Wait until every process responds, both servers are in sync, and every faculty follows the active server."""
-        wait_for(lambda: unreadiness(self.status()) is None, f"a ready cluster: {unreadiness(self.status())}")
+        wait_for(
+            lambda: why_cluster_not_ready(self.status()) is None,
+            f"a ready cluster: {why_cluster_not_ready(self.status())}",
+        )
 
     def wait_in_sync(self) -> None:
         """Wait until all servers are in sync."""

@@ -17,7 +17,7 @@ import pytest
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
-from ops.log.backup_directory import read_marker
+from ops.log.backup_directory import read_completion_marker
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.reader import Example, examples_in, is_signed, normalized
@@ -112,7 +112,7 @@ def test_backup_reports_events_that_only_a_server_on_another_machine_has(tmp_pat
         ask(running, "Física")
         result = aulario("backup", target, "--dir", machine)
         assert (result.returncode, result.stdout) == (3, "")
-        copied, committed = read_marker(target).seq, running.active()["commit"]
+        copied, committed = read_completion_marker(target).seq, running.active()["commit"]
         assert f"has only {copied} of {committed} events, because server b is not responding" in result.stderr
         assert aulario("restore", target, "--dir", tmp_path / "new").returncode == 0
 

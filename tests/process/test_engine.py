@@ -6,7 +6,7 @@ import shutil
 import signal
 
 from ops.cluster.jetstream_setup import SERVE
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol
@@ -40,7 +40,7 @@ def test_accepted_result_survives_losing_the_primary_and_its_data_directory(
 def test_servers_report_a_frozen_nats_and_resume_afterwards(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    leader, request, pid = healed.active(), sol(term, 1, 0), read_processes(healed.directory)[SERVE]
+    leader, request, pid = healed.active(), sol(term, 1, 0), read_process_ids(healed.directory)[SERVE]
     healed.kill(pid, signal.SIGSTOP)
     client = clients.dealer(leader["requests"])
     client.send(request)

@@ -10,7 +10,7 @@ from typing import IO
 
 import pytest
 
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.crash.disks import unmount
 from tests.process.running_cluster import RunningCluster, cluster, is_running, wait_for
 from tests.process.verdict import Journal, check
@@ -61,7 +61,7 @@ def test_full_disk_stops_its_server_without_losing_acknowledged_results(
     with cluster(directory, *options) as running, wire_clients(WireKeys(running)) as clients:
         assert _grant(running, clients, journal, term) == 2
         ballast = fill(disk)
-        pid = read_processes(directory)[f"server-{name}"]
+        pid = read_process_ids(directory)[f"server-{name}"]
         faculty = running.ready["faculties"][0]
         while is_running(pid):  # the preallocated log file lasts for a while
             request = {"programa": "Arte", "salones": 380, "laboratorios": 0, "semestre": new_id()}

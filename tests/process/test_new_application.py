@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.reader import HOME, normalized
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ
 
@@ -37,7 +37,7 @@ def test_example_programs_print_the_documented_output(session: str, tmp_path: Pa
     lines = session.splitlines()
     commands = "\n".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
     script = commands.replace("kill -9", f"{ONCE_IN_SYNC}kill -9") + "\nwait"
-    script = script.replace("aulario init", f"aulario init --base-port {free_base_port()}")
+    script = script.replace("aulario init", f"aulario init --base-port {find_free_base_port()}")
     shell = subprocess.Popen(
         ["bash", "-c", script], cwd=tmp_path, stdout=subprocess.PIPE, text=True, start_new_session=True,
         env=environ({"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}),

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from ops.cluster.status_polling import fetch_status, unreadiness
+from ops.cluster.status_polling import fetch_status, why_cluster_not_ready
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import LATER, Clients, Dealer, ack, new_id, sol
@@ -230,7 +230,7 @@ def test_status_waits_until_all_servers_are_in_sync(healed: RunningCluster) -> N
     assert f"not ready within 1 s: no answer from server-{passive['name']}" in timed_out.stderr
     healed.kill(passive["pid"])
     assert aulario("status", "--wait", "--dir", healed.directory).returncode == 0
-    assert unreadiness(healed.status()) is None
+    assert why_cluster_not_ready(healed.status()) is None
 
 
 def test_status_names_a_key_that_this_machine_does_not_allow(healed: RunningCluster, tmp_path: Path) -> None:

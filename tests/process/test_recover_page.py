@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.reader import Example, Reader, examples_in, normalized
 from tests.process.running_cluster import REPOSITORY
 
@@ -24,7 +24,7 @@ AUDIT = Example("aulario audit check --dir cluster", "")
 @pytest.fixture(scope="module")
 def base_port() -> int:
     """Reserve the ports that all copies of the cluster use. Further reservations would release this one."""
-    return free_base_port()
+    return find_free_base_port()
 
 
 @pytest.fixture(scope="module")

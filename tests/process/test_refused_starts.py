@@ -17,7 +17,7 @@ from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.faculty.program_registry import FILE_NAME
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.crash.disks import unmount
 from tests.process.running_cluster import RunningCluster, aulario, cluster, spawn, wait_for
 from tests.process.verdict import Journal, check
@@ -48,7 +48,7 @@ def directory(stopped: Path, tmp_path: Path) -> Path:
     """Return a copy of the stopped cluster with its own ports."""
     copy = tmp_path / "c"
     shutil.copytree(stopped, copy, ignore=shutil.ignore_patterns("workers", "run"))
-    port = free_base_port()
+    port = find_free_base_port()
     text = (copy / "aulario.toml").read_text()
     base = int(text.split('requests = "tcp://127.0.0.1:')[1].split('"')[0])
     for offset in range(200):

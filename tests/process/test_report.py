@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from ops.lab.report.workloads import step_requests
+from ops.lab.report.workloads import stress_step_request_count
 from tests.process.running_cluster import aulario
 
 Rows = list[dict[str, str]]
@@ -120,7 +120,7 @@ def test_report_includes_failover_stress_steps_and_every_case(run: Path) -> None
     assert [step["in_flight"] for step in figures["steps"]] == [10, 50, 200, 500]
     for step in figures["steps"]:  # CP9 accepts losses, provided that the report accounts for every request sent
         assert step["answered"] > 0
-        assert step["answered"] + step["refused"] == step_requests(step["in_flight"])
+        assert step["answered"] + step["refused"] == stress_step_request_count(step["in_flight"])
 
 
 @pytest.mark.prove

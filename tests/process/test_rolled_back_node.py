@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, newest_checkpoints_path, read
 from ops.config.directory import config_in_force
-from ops.log.reader import opened
+from ops.log.reader import open_log_readonly
 from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
 
 INTEGRITY = 4
@@ -68,7 +68,7 @@ def running(rolled_back: Path) -> Iterator[RunningCluster]:
 
 def _keeps(data: Path, seq: int) -> bool:
     """Return whether a directory has a checkpoint of server a at or beyond `seq`."""
-    records = read(head_path(data, "a"), HEADS_BYTES_MAX)
+    records = read(newest_checkpoints_path(data, "a"), HEADS_BYTES_MAX)
     return records is not None and any(signed_checkpoint.checkpoint.seq >= seq for signed_checkpoint in records.signed)
 
 
@@ -208,6 +208,6 @@ def test_server_with_a_recreated_directory_resyncs_and_signs_checkpoints_again(
         running.stop()
     code, report = verification(rolled_back / "server-a")
     assert (code, report["findings"]) == (0, [])
-    with opened(rolled_back / "server-a") as log:
+    with open_log_readonly(rolled_back / "server-a") as log:
         newest = json.loads(aulario("log", "checkpoint", rolled_back / "server-a").stdout)
         assert newest["incarnation"] == log.identity.incarnation

@@ -28,7 +28,7 @@ from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from nodes.transport.encoding import Encoding, encode_map, parse
 from ops.cluster.status_polling import fetch_status
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process import ledger_server
 from tests.process.ledger_server import TELLER
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ, wait_for
@@ -41,7 +41,7 @@ class LedgerCluster:
     """The ledger's processes, and a client for them."""
 
     def __init__(self, directory: Path) -> None:
-        arguments = str(directory), str(free_base_port())
+        arguments = str(directory), str(find_free_base_port())
         self.config = ledger_server.cluster(*arguments)
         ledger_server.make(self.config)
         self.context = sockets.context()

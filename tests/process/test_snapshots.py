@@ -19,9 +19,9 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import DIRECTORY, SnapshotFiles
 from nodes.replication.snapshots.writer_process import SnapshotJob
-from ops.config.application_lookup import projections_of
+from ops.config.application_lookup import create_empty_projections
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, spawn, wait_for
@@ -35,7 +35,7 @@ READS_ALL = "without its snapshot"
 def directory(tmp_path: Path) -> Path:
     """Create a stopped cluster in which server a has signed snapshots that cover all but the last allocation."""
     directory = tmp_path / "c"
-    assert aulario("init", "--dir", directory, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", directory, "--faculties", 1, "--base-port", find_free_base_port()).returncode == 0
     config, driver = config_in_force(directory), Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     for number in range(20):
@@ -49,7 +49,10 @@ def directory(tmp_path: Path) -> Path:
         if last is not driver.batches[-1]:
             server_a, keys = config.server("a"), SigningKeys(config.keys, "a")
             job = SnapshotJob(
-                SnapshotFiles(server_a.data, keys.of("a")), projections_of(config), keys.seed, os.getpid()
+                SnapshotFiles(server_a.data, keys.public_keys_of("a")),
+                create_empty_projections(config),
+                keys.seed,
+                os.getpid(),
             )
             command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
             subprocess.run(command, input=pickle.dumps(job), check=True)
@@ -133,7 +136,7 @@ def test_log_verify_detects_a_snapshot_that_does_not_match_the_log(directory: Pa
     verified = aulario("log", "verify", directory / "server-a", "-o", "json")
     assert json.loads(verified.stdout)["snapshots"] == []
     config = config_in_force(directory)
-    state, _ = projections_of(config)
+    state, _ = create_empty_projections(config)
     files = SnapshotFiles(directory / "server-a", ())
     log = LmdbLog.open(directory / "server-a", readonly=True)
     files.restore(state, log)

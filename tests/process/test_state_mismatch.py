@@ -20,12 +20,12 @@ from nodes.config.cluster import PROFILES
 from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
 from nodes.replication.snapshots.files import DIRECTORY
 from nodes.replication.snapshots.manager import FROM_THE_LOG
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.cluster.prometheus.command import is_ready, observed_url
+from ops.cluster.prometheus.command import is_ready, prometheus_url
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.config.directory import log_directory, next_config
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import load_next_start_config, log_directory
+from ops.lab.scratch_directory import find_free_base_port
 from tests.observability.queries import ask
 from tests.process.divergent_server import SNAPSHOT_EVENTS
 from tests.process.running_cluster import aulario, metrics, spawn, wait_for
@@ -46,7 +46,7 @@ class Diverged(NamedTuple):
     def run_c(self, mode: str) -> None:
         if self.modes["server-c"] != mode:
             self.modes["server-c"] = mode
-            assert self.running.supervisor.renew("server-c") == 0
+            assert self.running.supervisor.restart_gracefully("server-c") == 0
             assert aulario("status", "--wait", "--dir", self.directory).returncode == 0
 
     def logged(self, name: str, event: str) -> list[Any]:
@@ -73,7 +73,7 @@ class Diverged(NamedTuple):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
     directory = tmp_path_factory.mktemp("d") / "c"
-    options = "--servers", 3, "--faculties", 1, "--base-port", free_base_port()
+    options = "--servers", 3, "--faculties", 1, "--base-port", find_free_base_port()
     assert aulario("init", "--dir", directory, *options).returncode == 0
     modes = {"server-a": "healthy", "server-b": "healthy", "server-c": "divergent"}
 
@@ -81,7 +81,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
         launcher = sys.executable, "-P", "-m", "tests.process.divergent_server"
         return LaunchOptions((*launcher, modes[name])) if name in modes else PLAIN
 
-    config = replace(next_config(directory), timing=PROFILES["slow"])
+    config = replace(load_next_start_config(directory), timing=PROFILES["slow"])
     with running_cluster(directory, config, surroundings) as running:
         cluster = Diverged(directory, running, modes)
         cluster.await_agreement()
@@ -123,7 +123,7 @@ def test_prometheus_fires_the_state_mismatch_alert(diverged: Diverged) -> None:
         try:
             wait_for(lambda: is_ready(config), "Prometheus answers")
             firing = 'ALERTS{alertname="StateMismatch", alertstate="firing"}'
-            wait_for(lambda: ask(observed_url(config), firing), "the alert StateMismatch")
+            wait_for(lambda: ask(prometheus_url(config), firing), "the alert StateMismatch")
         finally:
             prometheus.terminate()
 
@@ -142,7 +142,7 @@ def test_a_server_with_corrupted_memory_takes_its_snapshots_from_the_log(diverge
 def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diverged: Diverged) -> None:
     diverged.run_c("healthy")
     status, config = diverged.await_agreement(), diverged.running.config
-    seq, replayed = status["state_digests"]["seq"], Fold([rooms_of(config)])
+    seq, replayed = status["state_digests"]["seq"], Fold([configured_machine(config)])
     with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:
         catch_up(replayed, log, seq)
     digest = state_digest(replayed).hex()

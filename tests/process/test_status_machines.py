@@ -8,8 +8,8 @@ import signal
 
 import pytest
 
-from ops.config.directory import next_config
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import load_next_start_config
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
 from tests.unit.ops.command import aulario_in_terminal
 
@@ -22,7 +22,7 @@ class Machines:
         self.root = root
         self.running = {}
         options = [f"--machine={name}={host}" for name, host in HOSTS.items()]
-        created = aulario("init", "--dir", root, "--faculties", 1, "--base-port", free_base_port(), *options)
+        created = aulario("init", "--dir", root, "--faculties", 1, "--base-port", find_free_base_port(), *options)
         assert created.returncode == 0, created.stderr
 
     def join(self, name):
@@ -59,7 +59,7 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     for name in HOSTS:
         machines.join(name)
     # Both web interfaces would serve their pages on the same port of 127.0.0.1.
-    toml, spare_port = tmp_path / "b/aulario.toml", next_config(tmp_path / "b").base_port + 190
+    toml, spare_port = tmp_path / "b/aulario.toml", load_next_start_config(tmp_path / "b").base_port + 190
     toml.write_text(toml.read_text().replace('name = "b"\n', f'name = "b"\nweb_port = {spare_port}\n'))
     machines.start("a")
     machines.start("witness")
@@ -76,7 +76,7 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     machines.wait_for_warning("the allowed keys differ on machine b (server-b): auditor")
 
     machines.stop("b")
-    beacons = next_config(tmp_path / "b").server("a").beacons
+    beacons = load_next_start_config(tmp_path / "b").server("a").beacons
     wrong_beacons = beacons.replace(HOSTS["a"], HOSTS["witness"])  # the port is in the test's range, and unused there
     toml.write_text(toml.read_text().replace(beacons, wrong_beacons))
     machines.start("b")

@@ -7,7 +7,7 @@ import shlex
 import subprocess
 from pathlib import Path
 
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.process.running_cluster import is_running, spawn, wait_for
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
@@ -49,7 +49,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
                 return "Expired" in types and {"Reserved", "Confirmed", "Released"} <= set(types[last_epoch:])
 
             wait_for(has_served_since_the_failover, "every kind of traffic")
-            pids = read_processes(directory).values()
+            pids = read_process_ids(directory).values()
         finally:
             tour.terminate()
         assert tour.wait(WITHIN_S) == 0, console.read_text()

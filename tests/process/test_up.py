@@ -21,9 +21,9 @@ from urllib.request import urlopen
 import pytest
 
 from nodes.config.cluster import BASE_PORTS
-from ops.cluster.status_polling import fetch_status, unreadiness
-from ops.config.directory import prepare, read_processes
-from ops.lab.scratch_directory import free_base_port
+from ops.cluster.status_polling import fetch_status, why_cluster_not_ready
+from ops.config.directory import prepare_cluster, read_process_ids
+from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.process.running_cluster import wait_for, wait_for_exit, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -74,12 +74,12 @@ def exists(pid: int) -> bool:
 
 
 def test_up_starts_a_cluster_that_reports_status_and_stops_without_leftover_processes(tmp_path: Path) -> None:
-    base = free_base_port()
+    base = find_free_base_port()
     with up(tmp_path, "--base-port", str(base), "--faculties", "2") as (process, ready):
         assert [server["requests"] for server in ready["servers"]] == [f"tcp://127.0.0.1:{base + i}" for i in (0, 1)]
         assert [faculty["pattern"] for faculty in ready["faculties"]] == ["async", "async"]
         assert [server["role"] for server in ready["servers"]] == ["primary", "backup"]
-        assert ready["term"] == {"name": prepare(tmp_path, overrides={}).term, "sample_rooms": True}
+        assert ready["term"] == {"name": prepare_cluster(tmp_path, overrides={}).term, "sample_rooms": True}
         assert pids(status(tmp_path)) == pids(ready)
         for server in ready["servers"]:
             assert f"-m ops.cli server {server['name']} --dir {tmp_path} " in command_line(server["pid"])
@@ -131,7 +131,7 @@ def retry_arguments_after_lost_output(directory: Path, *option: str) -> list[str
 
 
 def test_taken_web_port_does_not_stop_the_cluster(tmp_path: Path) -> None:
-    base = free_base_port()
+    base = find_free_base_port()
     options = ("--base-port", str(base), "--faculties", "0")
     with socket.create_server(("127.0.0.1", base + 198)), up(tmp_path, *options, pages=True) as (process, ready):
         assert "web" not in ready
@@ -139,12 +139,12 @@ def test_taken_web_port_does_not_stop_the_cluster(tmp_path: Path) -> None:
         message = f"web: the web server cannot listen on 127.0.0.1:{base + 198}: Address already in use"
         assert lines_up_to(process.stderr, "`") == [f"{message}; to start it again run `aulario web --dir {tmp_path}`"]
         cluster_status = status(tmp_path)
-        assert unreadiness(cluster_status) == "no answer from web-a"
-        assert unreadiness({**cluster_status, "web_interfaces": []}) is None
+        assert why_cluster_not_ready(cluster_status) == "no answer from web-a"
+        assert why_cluster_not_ready({**cluster_status, "web_interfaces": []}) is None
 
 
 def test_listening_on_all_addresses_warns_and_keeps_the_sign_in_link_out_of_the_log(tmp_path: Path) -> None:
-    base = free_base_port()
+    base = find_free_base_port()
     options = ("--base-port", str(base), "--faculties", "0", "--web-listen", "0.0.0.0", "--metrics-listen", "0.0.0.0")
     with up(tmp_path, *options, pages=True) as (process, ready):
         assert process.stderr is not None
@@ -161,19 +161,19 @@ def test_listening_on_all_addresses_warns_and_keeps_the_sign_in_link_out_of_the_
 
 
 def test_a_taken_chat_port_is_reported_without_waiting_for_the_chat(tmp_path: Path) -> None:
-    base = free_base_port(2 * BASE_PORTS)
+    base = find_free_base_port(2 * BASE_PORTS)
     options = ("--base-port", str(base), "--faculties", "0", "--chat")
     with socket.create_server(("127.0.0.1", base + BASE_PORTS)), up(tmp_path, *options) as (process, ready):
         assert f"127.0.0.1:{base + BASE_PORTS}: Address already in use" in ready["chat"]["trouble"]
         assert process.stderr is not None
         [line] = lines_up_to(process.stderr, "`")
         assert line.endswith(f"to start it again run `aulario up --dir {tmp_path / 'chat'}`")
-        assert unreadiness(status(tmp_path)) is None
+        assert why_cluster_not_ready(status(tmp_path)) is None
 
 
 def test_up_with_nats_handles_a_quoted_directory_name_and_keeps_its_config_private(tmp_path: Path) -> None:
     directory = tmp_path / 'the "new" one'
-    prepare(directory, base_port=free_base_port(), faculties=0, engine=True, overrides={})
+    prepare_cluster(directory, base_port=find_free_base_port(), faculties=0, engine=True, overrides={})
     (directory / "aulario.toml").chmod(0o600)
     with up(directory):
         assert (directory / "nats/jetstream").is_dir()
@@ -184,7 +184,7 @@ def test_restarted_cluster_keeps_its_rooms_and_allocations(tmp_path: Path) -> No
     rooms = tmp_path / "salones.csv"
     rooms.write_text("Salón;Tipo;Cupo\n101;Aula;40\n102;Aula;40\n103;Taller;24\n", encoding="utf-8")
     room_options = ("--rooms", str(rooms), "--kind", "taller=lab")
-    options = ("--base-port", str(free_base_port()), "--faculties", "1", *room_options)
+    options = ("--base-port", str(find_free_base_port()), "--faculties", "1", *room_options)
     request = ("request", "--dir", tmp_path, "--faculty", 1, "Física", 2, 1, "--transaction-id", "again", "-o", "json")
     with up(tmp_path, *options) as (_, ready):
         assert not ready["term"]["sample_rooms"]
@@ -208,7 +208,7 @@ def test_up_with_an_invalid_room_list_creates_no_cluster(tmp_path: Path) -> None
 
 def test_options_of_the_first_start_are_stored_for_the_next(tmp_path: Path) -> None:
     """The stored options also include `--profile slow`, which the `up` helper adds."""
-    options = ("--base-port", str(free_base_port()), "--faculties", "1", "--pattern", "lbb", "--security", "none")
+    options = ("--base-port", str(find_free_base_port()), "--faculties", "1", "--pattern", "lbb", "--security", "none")
     with up(tmp_path, *options):
         running = aulario("config", "show", "--dir", tmp_path, "--running").stdout
     assert 'security = "none"\n' in running
@@ -216,7 +216,7 @@ def test_options_of_the_first_start_are_stored_for_the_next(tmp_path: Path) -> N
 
 
 def test_chat_groups_and_guests_persist_across_restarts(tmp_path: Path) -> None:
-    base = free_base_port(BASE_PORTS + 50)
+    base = find_free_base_port(BASE_PORTS + 50)
     with up(tmp_path, "--base-port", str(base), "--faculties", "0", "--chat", "--guests") as (_, ready):
         first = ready["chat"]
     with up(tmp_path) as (_, ready):
@@ -225,14 +225,14 @@ def test_chat_groups_and_guests_persist_across_restarts(tmp_path: Path) -> None:
 
 
 def test_child_processes_exit_when_the_up_command_is_killed(tmp_path: Path) -> None:
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "2", "--apart") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "2", "--apart") as (process, ready):
         assert len({*pids(ready)}) == len(pids(ready)), "every faculty is a process of its own"
         process.kill()
         wait_for_exit(*filter(None, pids(ready)))
 
 
 def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path: Path) -> None:
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "1", "--restart") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "1", "--restart") as (process, ready):
         assert process.stderr is not None
         obstacle = tmp_path / "run" / f"processes.{parent_of(ready['witness']['pid'])}.part"
         obstacle.mkdir()
@@ -241,11 +241,11 @@ def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path:
         lines = lines_up_to(process.stderr, "; trying again")
         assert lines[0] == "faculty-1 was killed by SIGKILL; restarting it in 1 s"
         assert lines[1].startswith("could not write the process list: ")
-        assert read_processes(tmp_path)["faculty-1"] == faculty
+        assert read_process_ids(tmp_path)["faculty-1"] == faculty
 
         obstacle.rmdir()
         deadline_s = time.monotonic() + WITHIN_S
-        while read_processes(tmp_path)["faculty-1"] == faculty:
+        while read_process_ids(tmp_path)["faculty-1"] == faculty:
             assert time.monotonic() < deadline_s
         assert pids(status(tmp_path))[:3] == pids(ready)[:3], "nothing else was stopped"
         process.send_signal(signal.SIGINT)
@@ -255,7 +255,7 @@ def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path:
 
 def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) -> None:
     directory = tmp_path / "our cluster"
-    with up(directory, "--base-port", str(free_base_port()), "--faculties", "1") as (process, ready):
+    with up(directory, "--base-port", str(find_free_base_port()), "--faculties", "1") as (process, ready):
         assert process.stderr is not None
         killed = {"server-a": ready["servers"][0], "witness": ready["witness"], "faculty-1": ready["faculties"][0]}
         started = []
@@ -274,7 +274,7 @@ def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) ->
                     )
                 )  # fmt: skip
             deadline_s = time.monotonic() + WITHIN_S
-            while (reason := unreadiness(status(directory))) is not None:
+            while (reason := why_cluster_not_ready(status(directory))) is not None:
                 assert time.monotonic() < deadline_s, reason
         finally:
             for entry in started:
@@ -283,7 +283,7 @@ def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) ->
 
 
 def test_up_exits_when_all_its_processes_have_died(tmp_path: Path) -> None:
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "0") as (process, ready):
         for pid in (*pids(ready)[:-1], ready["witness"]["pid"]):
             if pid is not None and exists(pid):
                 os.kill(pid, signal.SIGKILL)
@@ -293,7 +293,7 @@ def test_up_exits_when_all_its_processes_have_died(tmp_path: Path) -> None:
 
 
 def test_lost_ready_line_does_not_stop_the_cluster(tmp_path: Path) -> None:
-    command = ["up", "--dir", str(tmp_path), "--base-port", str(free_base_port()), "--faculties", "0"]
+    command = ["up", "--dir", str(tmp_path), "--base-port", str(find_free_base_port()), "--faculties", "0"]
     with open("/dev/full", "wb") as full:
         process = subprocess.Popen(
             [*command_prefix(), *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True
@@ -341,7 +341,7 @@ def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: 
 
 
 def test_faculties_that_an_import_adds_need_no_process_and_survive_a_restart(tmp_path: Path) -> None:
-    directory, file, base = tmp_path / "c", tmp_path / "requests.csv", free_base_port()
+    directory, file, base = tmp_path / "c", tmp_path / "requests.csv", find_free_base_port()
     file.write_text("faculty,program,classrooms\nNursing,Anatomy,1\nLaw,Torts,2\nIngeniería,Civil,1\n")
     send = ("request", "--dir", directory, "--file", file, "--yes")
     with up(directory, "--base-port", str(base), "--faculties", "1") as (_, ready):

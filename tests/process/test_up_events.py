@@ -17,8 +17,8 @@ import pytest
 
 from nodes.config.cluster import BASE_PORTS, PROFILES
 from ops.cluster.status_polling import fetch_status
-from ops.config.directory import read_processes
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import read_process_ids
+from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.process.test_up import up
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -51,7 +51,7 @@ class Console:
 
 @pytest.mark.timing
 def test_frozen_primary_is_reported_with_the_duration_that_an_observer_measures(tmp_path):
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "0") as (process, ready):
         console = Console(process.stderr.fileno())
         primary, backup = ready["servers"]
         before_stop_s = time.monotonic()
@@ -81,7 +81,7 @@ def test_alert_and_switchover_are_printed_once_and_not_after_a_restart(tmp_path)
     def request(classrooms, labs):
         return aulario("request", "--dir", tmp_path, "--faculty", 1, "Physics", classrooms, labs, "--new")
 
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "1") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "1") as (process, ready):
         console = Console(process.stderr.fileno())
         assert [request(500, 0).returncode for _ in range(2)] == [1, 1]
         seq = console.expect(rf"alert: not enough rooms for a request in term {ready['term']['name']} \(seq (\d+)\)")[1]
@@ -100,7 +100,7 @@ def test_alert_and_switchover_are_printed_once_and_not_after_a_restart(tmp_path)
 
 @pytest.mark.timing
 def test_outage_of_all_servers_is_reported_with_its_true_length(tmp_path):
-    with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
+    with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "0") as (process, ready):
         console = Console(process.stderr.fileno())
         pids = [ready["witness"]["pid"], *(server["pid"] for server in ready["servers"])]
         stopped_s = time.monotonic()
@@ -126,7 +126,15 @@ def test_outage_of_all_servers_is_reported_with_its_true_length(tmp_path):
 def test_start_and_failover_fit_a_terminal_of_100_columns(tmp_path, options, after_failover):
     screen, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 100, 0, 0))
-    options = [*options, "--base-port", str(free_base_port(2 * BASE_PORTS)), "--profile", "slow", "--faculties", "2"]
+    options = [
+        *options,
+        "--base-port",
+        str(find_free_base_port(2 * BASE_PORTS)),
+        "--profile",
+        "slow",
+        "--faculties",
+        "2",
+    ]
     process = subprocess.Popen(
         [*command_prefix(), "up", *options], cwd=tmp_path, stdout=terminal, stderr=terminal,
         env={**os.environ, "PYTHONPATH": str(REPOSITORY)},
@@ -137,7 +145,7 @@ def test_start_and_failover_fit_a_terminal_of_100_columns(tmp_path, options, aft
         console.expect(r"^rooms: http://")
         directory = tmp_path / ("cluster/chat" if "--chat" in options else "cluster")
         assert aulario("status", "--dir", directory, "--wait").returncode == 0
-        os.kill(read_processes(directory)["server-a"], signal.SIGKILL)
+        os.kill(read_process_ids(directory)["server-a"], signal.SIGKILL)
         console.expect(r"failover: server [bc] is primary")
         console.expect(after_failover)
         # A command is never broken, and this one contains the long path of the temporary directory.

@@ -1,7 +1,7 @@
 """`aulario upgrade finish` on a new cluster. tests/links/test_upgrade.py runs it on a released one."""
 
 from ops.config.directory import config_path
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import aulario
 
 CLUSTER = ("--faculties", 1, "--profile", "slow")
@@ -14,7 +14,7 @@ def test_a_new_cluster_is_already_activated(running):
 
 def test_an_option_is_needed_if_a_servers_version_cannot_be_checked(running):
     file, text = running.directory / "unreachable.toml", config_path(running.directory).read_text(encoding="utf-8")
-    unused_url = f"http://127.0.0.1:{free_base_port(1)}"
+    unused_url = f"http://127.0.0.1:{find_free_base_port(1)}"
     file.write_text(text.replace(running.config.server("b").http, unused_url), encoding="utf-8")
 
     refusal = aulario("upgrade", "finish", "--config", file)

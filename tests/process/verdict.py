@@ -6,8 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from ops.log.audit import broken_rules
-from ops.log.reader import committed, opened
+from ops.log.audit import find_rule_violations
+from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.audit.checker import ObservedAllocation
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.export import EventExporter
@@ -59,7 +59,7 @@ def wait_at_rest(cluster: RunningCluster) -> int:
     def at_rest() -> int | None:
         ends = set()
         for data in data_dirs(cluster):
-            with opened(data) as log:
+            with open_log_readonly(data) as log:
                 ends.add((log.head(), log.commit_seq()))
         is_settled = len(ends) == 1 and all(head.seq == commit_seq for head, commit_seq in ends)
         return ends.pop()[1] if is_settled else None
@@ -78,18 +78,18 @@ def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
     """Wait until a server has committed its whole log, and return a transaction's events in order."""
 
     def settled() -> bool:
-        with opened(data) as log:
+        with open_log_readonly(data) as log:
             return log.head().seq == log.commit_seq()
 
     wait_for(settled, f"a commit point at the head of {data}")
     exporter = EventExporter()
-    events = [event for batch in _batches(data) for event in exporter.feed(batch)]
+    events = [event for batch in _batches(data) for event in exporter.export_batch(batch)]
     return [event for event in events if event["body"].get("transaction_id") == transaction_id]
 
 
 def is_written(data: Path, transaction_id: str, after_seq: int) -> bool:
     """Return whether a server's log has an event of this transaction, committed or not."""
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         entries = [entry for batch in log.batches(after_seq + 1) for entry in batch.entries]
     return any(transaction_id_of(entry.request_id) == transaction_id for entry in entries)
 
@@ -103,11 +103,11 @@ def askers_after(cluster: RunningCluster, seq: int) -> list[str]:
     data = Path(active["data"])
 
     def holds_all() -> bool:
-        with opened(data) as log:
+        with open_log_readonly(data) as log:
             return log.head().seq >= active["seq"]
 
     wait_for(holds_all, "what is decided in the log")
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         entries = [entry for batch in log.batches(seq + 1) for entry in batch.entries]
     return [entry.actor for entry in entries if entry.actor != "es"]
 
@@ -123,10 +123,10 @@ def check(cluster: RunningCluster, journal: Journal) -> None:
         [batch.data for batch in _batches(data) if batch.last_seq <= end] for data in data_dirs(cluster)
     ]
     assert all(other == first for other in other_logs), "the servers' logs differ"
-    with opened(data_dirs(cluster)[0]) as log:
-        assert broken_rules(log, journal.accepted()) == []
+    with open_log_readonly(data_dirs(cluster)[0]) as log:
+        assert find_rule_violations(log, journal.accepted()) == []
 
 
 def _batches(data: Path) -> list[Any]:
-    with opened(data) as log:
-        return list(committed(log))
+    with open_log_readonly(data) as log:
+        return list(committed_batches(log))

@@ -61,9 +61,9 @@ _NUMBERS: Final[dict[type, tuple[str, ...]]] = {
 
 
 def _requests_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
-    tagged_messages = [worker_jobs.tagged(message) for message in decoded.messages]
+    tagged_messages = [worker_jobs.to_tagged_tuple(message) for message in decoded.messages]
     if [
-        worker_jobs.untagged(message) for message in worker_jobs.unpack(worker_jobs.pack(tagged_messages))
+        worker_jobs.from_tagged_tuple(message) for message in worker_jobs.unpack(worker_jobs.pack(tagged_messages))
     ] != decoded.messages:
         return "a worker forwards a different message"
     return _messages_fault(frame, decoded, wire.decode_requests)
@@ -74,7 +74,7 @@ def _answers_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | Non
 
 
 def _closing_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
-    return _messages_fault(frame, decoded, wire.decode_closing)
+    return _messages_fault(frame, decoded, wire.decode_any_reply)
 
 
 def _messages_fault(
@@ -160,7 +160,7 @@ def _checkpoint_fault(frame: bytes, signed: signed_checkpoint.SignedCheckpoint) 
 DECODERS: Final = (
     Decoder("decode_requests", wire.decode_requests, _requests_fault),
     Decoder("decode_answers", wire.decode_answers, _answers_fault),
-    Decoder("decode_closing", wire.decode_closing, _closing_fault),
+    Decoder("decode_closing", wire.decode_any_reply, _closing_fault),
     Decoder("decode_program_request", wire.decode_program_request, _program_request_fault),
     Decoder("decode_node_beat", wire_beats.decode_node_beat, _beat_fault),
     Decoder("unpack", unpack, _message_fault, (RemoteProtocolError,)),

@@ -13,7 +13,7 @@ from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.schema import ProgramRequest
 from projections.rooms.commands import Proposal, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ImportPreview
 from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory
@@ -22,7 +22,10 @@ FACULTIES = {1: "F", 2: "F", 3: "F", 4: "F"}
 REORDERING = 4
 """The faculty whose requests can overtake each other, as with the request-reply pattern."""
 
-TIMES = [*HOURS, *(hours_of([f"{day} {start}:00-{start + 2}:00"]) for day in ("TU", "WE") for start in (10, 11, 12))]
+TIMES = [
+    *HOURS,
+    *(parse_meeting_times([f"{day} {start}:00-{start + 2}:00"]) for day in ("TU", "WE") for start in (10, 11, 12)),
+]
 
 
 def random_rows(random):
@@ -59,7 +62,7 @@ def send(driver, preview, at_once, random):
         ]
         queue = SendQueue(requests, lambda _: at_once, lambda faculty: faculty.id != REORDERING)
         sent, proposed = [], []
-        while (sent := [*sent, *queue.take()]) or proposed:
+        while (sent := [*sent, *queue.take_sendable()]) or proposed:
             position = random.choice(sent + proposed)
             faculty_id = rows[position].wish.faculty_id
             if position in proposed:

@@ -52,7 +52,7 @@ def check_import(seed):
         assert driver.do(Correct("moves", TERM, OPERATOR, "plan", changes=changes)).changes == changes
     send(driver, planned, (*planned.planned, *planned.last))
     assert check_rooms(driver.batches) == []
-    return planned.assigned - in_order.assigned
+    return planned.assigned_count - in_order.assigned_count
 
 
 def test_planner_assigns_every_row_that_a_file_order_import_assigns():

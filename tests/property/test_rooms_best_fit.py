@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from projections.rooms.decisions.prechecks import no_such_room
+from projections.rooms.decisions.prechecks import why_no_room_fits
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.policies.best_fit import available, best_fit, suited
+from projections.rooms.policies.best_fit import available_rooms, best_fit, rooms_suitable_for
 from tests.unit.rooms.histories import LABELLED, builds_with_defaults
 
 LABELS = st.sets(st.sampled_from(["proyector", "accesible", "pizarra"]), max_size=3).map(tuple)
@@ -28,8 +28,8 @@ COUNTS = st.tuples(st.integers(0, 4), st.integers(0, 2)).filter(any)
 
 
 def wishes_met(room: Room, requirements: Requirements) -> int:
-    features = {spelling(label) for label in (room.id, room.building, *room.labels)}
-    return sum(spelling(preference) in features for preference in requirements.wishes)
+    features = {normalize_name(label) for label in (room.id, room.building, *room.labels)}
+    return sum(normalize_name(preference) in features for preference in requirements.wishes)
 
 
 def rank(catalog: Catalog, requirements: Requirements, positions: tuple[int, ...], labs: tuple[int, ...]) -> Any:
@@ -47,7 +47,7 @@ def test_best_fit_equals_the_best_choice_of_an_exhaustive_search(
     catalog: Catalog, free: int, counts: tuple[int, int], requirements: Requirements
 ) -> None:
     free &= catalog.every
-    candidates = available(catalog, free, requirements)
+    candidates = available_rooms(catalog, free, requirements)
     classrooms = [position for position in range(8) if (candidates & catalog.classrooms) >> position & 1]
     labs = [position for position in range(8) if (candidates & catalog.labs) >> position & 1]
     real_labs = min(counts[1], len(labs))
@@ -112,10 +112,10 @@ def test_joined_room_needs_free_parts_and_is_not_given_together_with_them() -> N
 def test_unsatisfiable_requirements_are_reported_with_the_nearest_match(
     counts: tuple[int, int], requirements: Requirements, sentence: str | None
 ) -> None:
-    assert no_such_room(LABELLED, *counts, requirements) == sentence
+    assert why_no_room_fits(LABELLED, *counts, requirements) == sentence
 
 
 @given(CATALOGS, REQUIREMENTS)
 def test_available_rooms_are_the_suitable_free_rooms(catalog: Catalog, requirements: Requirements) -> None:
-    assert available(catalog, catalog.every, requirements) == suited(catalog, requirements)
-    assert available(catalog, 0, requirements) == 0
+    assert available_rooms(catalog, catalog.every, requirements) == rooms_suitable_for(catalog, requirements)
+    assert available_rooms(catalog, 0, requirements) == 0

@@ -15,18 +15,18 @@ from projections.rooms.commands import CorrectPlacements
 from projections.rooms.correction_results import closures_after
 from projections.rooms.decisions import corrections, requested_changes, term_dates
 from projections.rooms.domain import placements
-from projections.rooms.domain.meeting_times import in_weeks, weeks_in
+from projections.rooms.domain.meeting_times import restrict_to_weeks, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import FREE, SHARED, RoomStatusQuery
-from projections.rooms.queries.timetable import week_of
+from projections.rooms.queries.timetable import weekly_timetable
 from projections.rooms.queries.undo import inverse_of
 from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.state import write_model
@@ -50,7 +50,7 @@ def check_models_agree(dated_history):
     restored_history.seq = history.seq
     assert restored.to_plain() == machine.to_plain()
     assert restored.inventory.to_plain() == machine.inventory.to_plain()
-    assert restored.inventory.terms[TERM].closure(0) == term.closure(0)
+    assert restored.inventory.terms[TERM].closing_totals(0) == term.closing_totals(0)
     assert PlacementQuery(restored_history, TERM).sections == PlacementQuery(history, TERM).sections
     assert PlacementQuery(restored_history, TERM).closures() == PlacementQuery(history, TERM).closures()
 
@@ -60,8 +60,8 @@ def check_models_agree(dated_history):
 
     # The status shows a released room as free unless dates are named, and one that another term uses as shared.
     past_rooms = term.catalog.mask(placement.room for past in term.past.values() for placement in past.placements)
-    assert not (rooms(SHARED, ()) ^ term.timetable.rooms) & ~past_rooms & ~term.taken_by_neighbors(Times.of(()))
-    for hours in ((), *HOURS, *(in_weeks(HOURS[1], weeks) for weeks in WEEKS[:3])):
+    assert not (rooms(SHARED, ()) ^ term.timetable.rooms) & ~past_rooms & ~term.taken_by_other_terms(Times.of(()))
+    for hours in ((), *HOURS, *(restrict_to_weeks(HOURS[1], weeks) for weeks in WEEKS[:3])):
         assert term.free_at(hours) == restored.inventory.terms[TERM].free_at(hours)
         assert not (rooms(FREE, hours) ^ term.free_at(hours)) & ~(0 if weeks_in(hours) else past_rooms)
 
@@ -69,8 +69,8 @@ def check_models_agree(dated_history):
 def check_queries(dated_history):
     history, exporter, from_export = dated_history.history, EventExporter(), AllocationsFromExport()
     for batch in dated_history.driver.batches:
-        for event in exporter.feed(batch):
-            from_export.take(event)
+        for event in exporter.export_batch(batch):
+            from_export.apply_event(event)
 
     def unordered(allocation):
         names = "classrooms", "labs", "mobile", "placements"
@@ -83,14 +83,16 @@ def check_queries(dated_history):
     ]
     assert active[0] == active[1]
     for lifecycle in RequestQuery(history).search(limit=100):
-        reason = reason_of(history, lifecycle.number)
+        reason = build_explanation(history, lifecycle.number)
         assert reason.classrooms + reason.labs + reason.mobile == len(
             (*lifecycle.classrooms, *lifecycle.labs, *lifecycle.mobile)
         )
     for room, usage in UtilizationQuery(history, TERM).by_room().items():
         if history.terms[TERM].calendar_at(history.seq) is None:  # an exam in a break adds to the weekly meetings
             assert 0 <= usage.used <= usage.open + 1
-        assert all(period.has(room.id) or period.has("A1+A2") for period in allocations.room_history(TERM, room.id))
+        assert all(
+            period.has_room(room.id) or period.has_room("A1+A2") for period in allocations.room_history(TERM, room.id)
+        )
     assert {allocation.changed_seq for allocation in allocations.changes(TERM, 0, every_step=True)} <= set(
         range(history.seq + 1)
     )
@@ -100,7 +102,9 @@ def check_queries(dated_history):
         for allocation in query.meetings(query.sections)
         if allocation.room
     }
-    weekly_meetings = {(allocation.request, allocation.day, allocation.start) for allocation in week_of(history, TERM)}
+    weekly_meetings = {
+        (allocation.request, allocation.day, allocation.start) for allocation in weekly_timetable(history, TERM)
+    }
     assert all(meeting in weekly_meetings or (meeting[0], None, 0) in weekly_meetings for meeting in dated_meetings)
 
 
@@ -184,7 +188,7 @@ MUTANTS = {
     ],
     "amended times are not checked": [
         (corrections._Correction, "_apply_amendment", lambda *_: None),
-        (corrections._Correction, "_verify", lambda *_: None),
+        (corrections._Correction, "_verify_event", lambda *_: None),
     ],
     "extra rooms are added": [(requested_changes, "_granted_count", lambda _: 9)],
     "a faculty takes kept rooms": [(requested_changes, "is_operator", lambda _: True)],

@@ -19,7 +19,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.domain.catalog import CLASSROOM, LAB, OwningFaculty, Room
 from projections.rooms.domain.catalog import default_catalog as sample_rooms
-from projections.rooms.domain.meeting_times import hours_of, in_weeks, meetings, weeks_in
+from projections.rooms.domain.meeting_times import meetings, parse_meeting_times, restrict_to_weeks, weeks_in
 from projections.rooms.domain.periods import WHOLE_DAYS, Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -59,7 +59,7 @@ def random_rooms(rng):
 def random_section(rng):
     days = rng.sample(("MO", "TU"), rng.randint(1, 2))
     starts = [rng.randint(8, 10) for _ in days]
-    hours = hours_of(
+    hours = parse_meeting_times(
         f"{day} {start:02}:00-{start + rng.randint(1, 2):02}:00" for day, start in zip(days, starts, strict=True)
     )
     requirements = Requirements(
@@ -116,7 +116,7 @@ def close_for_one_week(case, room, week):
     at = (Period(weeks=1 << week),)
     closure = CorrectPlacements("week", TERM, "operator:ana", "paint", (room,), (), changes, at, allow_unplaced=True)
     assert isinstance(case.driver.do(closure), TermChangeResult)
-    case.blocked.update((room, moment) for moment in moments(in_weeks(WHOLE_DAYS, 1 << week), True))
+    case.blocked.update((room, moment) for moment in moments(restrict_to_weeks(WHOLE_DAYS, 1 << week), True))
     for section in PlacementQuery(RequestHistory.of(case.driver.batches), TERM).sections:
         if section.revisions or not moments(section.fit.times, True):
             del case.existing[section.transaction_id]
@@ -231,14 +231,18 @@ def test_plans_agree_with_exhaustive_search(move, is_dated):
         assert all(default.rooms[index] for index in served), seed
         for plan, required in ((default, served), (unordered, [])):
             optimum = most_assignable(case, required, move)
-            assert plan.assigned <= optimum <= plan.upper_bound, seed
-            assert move or (plan.assigned == optimum and not plan.moves), seed
-            assert (plan.assigned_in_order, plan.assigned_ignoring_order) == (len(served), unordered.assigned), seed
+            assert plan.assigned_count <= optimum <= plan.upper_bound, seed
+            assert move or (plan.assigned_count == optimum and not plan.moves), seed
+            assert (plan.assigned_in_order, plan.assigned_ignoring_order) == (len(served), unordered.assigned_count), (
+                seed
+            )
             check_explanations(case, plan, occupied_after(case, plan), move)
             stats.update(proven=plan.is_optimal, full=bool(plan.full_slots), moves=bool(plan.moves))
         changes = tuple(Change(*planned_move[:4]) for planned_move in default.moves)
         correction = Correct("move", TERM, "operator:ana", "plan", changes=changes)
         assert isinstance(case.driver.do(correction), TermChangeResult), seed
-        stats.update(gain=default.assigned > len(served), order_costs=unordered.assigned > default.assigned)
+        stats.update(
+            gain=default.assigned_count > len(served), order_costs=unordered.assigned_count > default.assigned_count
+        )
     assert stats["proven"] > 0.75 * 2 * len(SEEDS), stats
     assert all(stats[kind] >= 5 for kind in ("full", "gain", "moves" if move else "order_costs")), stats

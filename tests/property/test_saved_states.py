@@ -95,7 +95,7 @@ def check_history_resumes_from_a_snapshot(batches: list[Any], cut: int) -> None:
     assert RequestQuery(restored).search(limit=100) == RequestQuery(history).search(limit=100)
     for name in history.terms:
         assert RoomStatusQuery(restored).rooms(name) == RoomStatusQuery(history).rooms(name)
-        assert RoomStatusQuery(restored).tenants(name) == RoomStatusQuery(history).tenants(name)
+        assert RoomStatusQuery(restored).occupants_by_room(name) == RoomStatusQuery(history).occupants_by_room(name)
 
 
 GROUPS, USERS = st.sampled_from("gh"), st.sampled_from("uv")

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import pytest
 
 from projections.rooms.commands import ACCEPTED, DENIED, Amendment, CorrectPlacements, Release, TermChangeResult
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.origin import Origin
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
@@ -145,7 +145,7 @@ class Story:
     def book_by_hand(self):
         name = self.random.choice(SECTIONS)
         row = self.row(name)
-        weeks = weeks_of([str(row.weeks[0])]) if self.random.random() < 0.5 else 0
+        weeks = parse_week_ranges([str(row.weeks[0])]) if self.random.random() < 0.5 else 0
         self.hand_ids.add(self.registrar.book(name, row.seats, row.hours, weeks=weeks, since=str(self.today)))
 
     def correct_by_hand(self):
@@ -162,7 +162,7 @@ class Story:
         days = [str(day) for day, _ in sorted(self.meetings(section))] if is_exception else []
         day = self.random.choice(days) if days else ""
         values = {
-            "seats": {"seats": row.seats}, "slot": {"hours": hours_of([row.hours])}, "cancel": {"cancels": True},
+            "seats": {"seats": row.seats}, "slot": {"hours": parse_meeting_times([row.hours])}, "cancel": {"cancels": True},
             "title": {"details": (("title", row.title),)}, "reschedule": {"dates": ((day, 18 * 60, 20 * 60),)},
         }  # fmt: skip
         amendments = (Amendment(section.faculty_id, section.transaction_id, **values[field]),)
@@ -205,7 +205,7 @@ class Story:
         for transaction_id, section in after.items():
             assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
         # An import that only dismissed denials cannot be undone.
-        only_dismisses = not preview.pending and all(booking.is_denied for booking in preview.withdrawn)
+        only_dismisses = not preview.rows_to_send and all(booking.is_denied for booking in preview.withdrawn_bookings)
         if self.is_activated and registrar.seq > first_seq and not only_dismisses and self.random.random() < 0.25:
             self.undo(before)
         # A change that found no room may find one that the same import freed.
@@ -235,14 +235,16 @@ class Story:
         }
         differing = self.meetings(old) ^ self.meetings(new)
         assert differing <= named and (result.meetings or not differing), "a meeting has changed unnamed"
-        has_no_room_for_move = previewed.replaced and "reschedule" in self.corrected.get(old.transaction_id, ())
+        has_no_room_for_move = previewed.replaced_allocations and "reschedule" in self.corrected.get(
+            old.transaction_id, ()
+        )
         assert not differing or "times" in changes or has_no_room_for_move, "an exception is lost"
         self.done["rename"] += "sections" in changes
         self.done["shorten"] += old.fit.weeks.bit_count() > 3 >= new.fit.weeks.bit_count() > 0
         self.done["add feature"] += "needs" in changes and bool(new.fit.needs)
         self.done["change room"] += "room" in changes and changes["room"].after[0] in result.rooms
         self.done["change faculty"] += "faculty" in changes
-        self.done["replace"] += bool(previewed.replaced)
+        self.done["replace"] += bool(previewed.replaced_allocations)
         self.done["carry exception"] += bool(previewed.exceptions)
 
     def check_row(self, name, row, result, before, after, *, is_unchanged):

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ops.cluster.status_polling import fetch_status
-from ops.config.web_address import page_url
+from ops.config.web_address import web_base_url
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import scratch_directory
 from tests.process.running_cluster import RunningCluster, aulario, cluster, wait_for
@@ -42,7 +42,7 @@ def api_cluster(*options: str) -> Iterator[ApiCluster]:
         scratch_directory("api") as scratch,
         cluster(scratch.path / "c", "--faculties", 2, "--profile", "slow", *options, pages=True) as running,
     ):
-        api = ApiCluster(running, page_url(running.config).rstrip("/"), "", scratch.path)
+        api = ApiCluster(running, web_base_url(running.config).rstrip("/"), "", scratch.path)
         wait_for(lambda: fetch_status(api.url), "a web process that answers")
         token = api.run(
             "web", "token", "new", "proof", *(word for principal in _PRINCIPALS for word in ("--as", principal))

@@ -13,10 +13,10 @@ from typing import NoReturn
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
-from ops.lab.check_results import RunSeriesSummary, UnsupportedHost, show
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit, leave_with
+from ops.lab.check_results import RunSeriesSummary, UnsupportedHost, print_check_outcome
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit, run_and_exit
 from ops.terminal.output import JSON, TABLE, output_option
-from ops.terminal.streams import ready_streams
+from ops.terminal.streams import install_safe_streams
 
 
 def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, count: int, what: str) -> click.Command:
@@ -41,7 +41,7 @@ def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, co
         except CommandExit as error:
             click.echo(f"Error: {error}", err=True)
             raise click.exceptions.Exit(error.exit_code) from None
-        show(outcome, output)
+        print_check_outcome(outcome, output)
         if outcome.failures:
             raise click.exceptions.Exit(INTEGRITY)
 
@@ -65,5 +65,5 @@ def kept(evidence: Path) -> Path:
 
 def start(command: click.Command) -> NoReturn:
     """Run a command with the process's own arguments, and exit as `aulario` does."""
-    ready_streams()
-    leave_with(partial(command.main, standalone_mode=False))
+    install_safe_streams()
+    run_and_exit(partial(command.main, standalone_mode=False))

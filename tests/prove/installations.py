@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
-from ops.lab.check_results import CheckFailure, RunSeriesSummary, show
+from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import INTEGRITY
 from ops.terminal.output import JSON, TABLE, output_option
@@ -142,7 +142,7 @@ def installations(count: int, paths: tuple[Path, ...], output: str) -> None:
     pythons = supported_pythons(paths or candidate_paths())
     interrupt_on_signals()
     summary = prove(count, pythons[0], pythons[-1])
-    show(summary, output)
+    print_check_outcome(summary, output)
     if summary.failures:
         raise click.exceptions.Exit(INTEGRITY)
 

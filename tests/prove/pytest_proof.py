@@ -14,7 +14,7 @@ from typing import Final
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
-from ops.lab.check_results import CheckFailure, RunSeriesSummary, show
+from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
 from ops.terminal.exit_codes import INTEGRITY
 
 VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
@@ -44,6 +44,6 @@ def prove_with_pytest(
             failures.append(
                 CheckFailure(f"pytest exited with status {process.returncode}", shlex.join([*pytest, *selection]))
             )
-    show(RunSeriesSummary(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
+    print_check_outcome(RunSeriesSummary(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
     if failures:
         raise click.exceptions.Exit(INTEGRITY)

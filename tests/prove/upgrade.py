@@ -25,16 +25,16 @@ from nodes.process.loop import read_clock
 from nodes.rooms import principals
 from nodes.rooms.clients.sustained_load import FIRST_CLIENT_ID, SustainedLoad
 from nodes.rooms.key_provisioning import ensure_keys
-from ops.cluster.digest_status import agreement
+from ops.cluster.digest_status import digest_agreement
 from ops.cluster.launcher import process_command
-from ops.cluster.prometheus.command import is_ready, observed_url
-from ops.cluster.status_polling import label, observe, process_names, unreadiness
+from ops.cluster.prometheus.command import is_ready, prometheus_url
+from ops.cluster.status_polling import fetch_cluster_status, process_label, urls_by_process_name, why_cluster_not_ready
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
 from ops.config.directory import config_in_force, log_directory
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
-from ops.lab.consistency_check import drain, judge
+from ops.lab.consistency_check import check_consistency, drain_load
 from ops.lab.drills.fault_trial import longest_gap_us
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from tests.observability.queries import ask
 from tests.process.running_cluster import metrics
 from tests.prove.command import command, replay, start
@@ -73,7 +73,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     """Upgrade one cluster, and return its problems and figures."""
     old_release = extract_release(release, directory_root / "former")
     directory = directory_root / "cluster"
-    base = free_base_port()
+    base = find_free_base_port()
     run_release(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
     config = config_in_force(directory)
     # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
@@ -88,10 +88,10 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     )
     try:
         dir_option = "--dir", str(directory)
-        supervisor.start({name: [*process_command(config, name), *dir_option] for name in process_names(config)})
-        supervisor.await_ready(lambda: unreadiness(observe(config)), READY_WITHIN_S)
+        supervisor.start({name: [*process_command(config, name), *dir_option] for name in urls_by_process_name(config)})
+        supervisor.await_ready(lambda: why_cluster_not_ready(fetch_cluster_status(config)), READY_WITHIN_S)
         if is_watched:
-            supervisor.start_beside("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
+            supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
@@ -101,7 +101,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             for name in _order(config):
                 began_us = read_clock().boot_us
                 upgraded.add(name)
-                supervisor.renew(name)
+                supervisor.restart_gracefully(name)
                 run_release({}, "status", "--wait", "--dir", directory)
                 run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
@@ -113,8 +113,8 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
             if term is not None:
                 term.use_new_features()
-            drain(config, [load])
-            verdict = judge(config, [load], began_seq=0)
+            drain_load(config, [load])
+            verdict = check_consistency(config, [load], began_seq=0)
             supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
             counts = {
                 counter: int(sum(metrics(server.http)[f"rsm_state_{counter}_total"] for server in config.servers))
@@ -126,10 +126,10 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     finally:
         supervisor.stop()
     audited = run_release({}, "audit", "check", "--dir", directory)
-    problems = [*verdict.broken(), *([] if "logs equal" in audited else [audited])]
+    problems = [*verdict.violation_messages(), *([] if "logs equal" in audited else [audited])]
     problems += [f"the alert {alert} fired" for alert in sorted(alerts)]
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
-    figures = {"requests": verdict.requests, "results": verdict.results, "events": verdict.events}
+    figures = {"requests": verdict.requests, "results": verdict.result_count, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
     if term is not None:
         term.check_log()
@@ -139,22 +139,28 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
 
 
 def _lacks_digest(config: ClusterConfig, name: str) -> str | None:
-    has_digest = any(label(server) == name and server["state_digest"] for server in observe(config)["servers"])
+    has_digest = any(
+        process_label(server) == name and server["state_digest"] for server in fetch_cluster_status(config)["servers"]
+    )
     return None if has_digest else f"{name} has no state digest"
 
 
 def _lacks_comparison(config: ClusterConfig) -> str | None:
-    return "no state digests were compared" if agreement(observe(config)["servers"])["agree"] is None else None
+    return (
+        "no state digests were compared"
+        if digest_agreement(fetch_cluster_status(config)["servers"])["agree"] is None
+        else None
+    )
 
 
 def _alerts_fired(config: ClusterConfig) -> set[str]:
-    fired = ask(observed_url(config), 'count_over_time(ALERTS{alertstate="firing"}[1h])')
+    fired = ask(prometheus_url(config), 'count_over_time(ALERTS{alertstate="firing"}[1h])')
     return {labels["alertname"] for labels, _ in fired}
 
 
 def _order(config: ClusterConfig) -> list[str]:
     """Return the processes in upgrade order: witness, backup, primary, faculties."""
-    servers = sorted(observe(config)["servers"], key=lambda server: bool(server["active"]))
+    servers = sorted(fetch_cluster_status(config)["servers"], key=lambda server: bool(server["active"]))
     names = ["witness", *(f"server-{server['name']}" for server in servers)]
     return names + [f"faculty-{faculty.id}" for faculty in config.faculties]
 

@@ -24,10 +24,10 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from ops.log.reader import committed, opened
+from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.commands import ACCEPTED, RELEASED, Amendment, Change, Reserve
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 
@@ -45,7 +45,7 @@ class UpgradedTerm:
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
         self._today = current_time(None).date()
-        self._series = Requirements(hours=hours_of([f"{DAYS[self._today.weekday()]} 08:00-10:00"]))
+        self._series = Requirements(hours=parse_meeting_times([f"{DAYS[self._today.weekday()]} 08:00-10:00"]))
         self._exam = Requirements(dates=((self._day(3), 9 * 60, 11 * 60),))
         self._refused_ids: list[str] = []
         self.problems: list[str] = []
@@ -89,8 +89,8 @@ class UpgradedTerm:
 
     def check_log(self) -> None:
         """Compare every meeting in the log with what `use_new_features` asked for."""
-        with opened(self._config.servers[0].data) as log:
-            history = RequestHistory.of(committed(log, 1))
+        with open_log_readonly(self._config.servers[0].data) as log:
+            history = RequestHistory.of(committed_batches(log, 1))
         expected_days = {
             "amended": PAST + FUTURE, "cancelled": {*PAST, *FUTURE} - {7}, "moved": PAST + FUTURE, "released": PAST,
             "exam": (3,), "late": FUTURE,
@@ -104,12 +104,14 @@ class UpgradedTerm:
                 if moved_days != set(FUTURE if name == "moved" else ()):
                     self.problems.append(f"{name} has another room on days {sorted(moved_days)}")
         self.problems += [
-            f"the refused request {name} is in the log" for name in self._refused_ids if list(history.rows_with(name))
+            f"the refused request {name} is in the log"
+            for name in self._refused_ids
+            if list(history.rows_with_id(name))
         ]
 
     def _meetings(self, history: RequestHistory, name: str) -> dict[int, str]:
         term, rooms_by_day = history.terms[TERM], {}
-        for row in history.rows_with(name):
+        for row in history.rows_with_id(name):
             placements = (history.past_placements if history.ended[row] else history.placements)(row, history.seq)
             for room, times, _ in placements:
                 for day, _, _ in DatedTimes(times, history.hours(row), term.calendar_at(history.seq)).occurrences():

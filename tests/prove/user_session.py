@@ -22,7 +22,7 @@ from websockets.sync.client import connect
 from websockets.typing import Origin
 
 from nodes.process.parent_death import die_with_parent
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.page_reader import signed_in
 from tests.packaging.environments import REPOSITORY, Environment
 from tests.process.running_cluster import CHAT_PORTS
@@ -129,7 +129,7 @@ class UserSession:
     @contextmanager
     def _cluster(self, name: str, *options: str) -> Iterator[bool]:
         """Run `aulario up`, and yield whether it became ready."""
-        ports = "--base-port", str(free_base_port(2 * CHAT_PORTS))
+        ports = "--base-port", str(find_free_base_port(2 * CHAT_PORTS))
         errors = self._directory / f"{name}.stderr"
         with errors.open("w") as stderr, subprocess.Popen(
             [self._programs / "aulario", "up", "--dir", name, "-o", "json", *ports, *options],

@@ -21,7 +21,7 @@ from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.grants import FEED, LINK, TOKEN, Grant, grant_id_of
 from projections.rooms.domain.attribution import COMMAND, Attribution
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.rooms.histories import LABELLED
 
@@ -53,7 +53,7 @@ def add_activated_history(driver):
         do(ChangeDirectory(f"change {len(driver.batches)}", event, OPERATOR), attribution)
 
     def request(name, hours, **fields):
-        requirements = Requirements(20, hours=hours_of([hours]), group=name)
+        requirements = Requirements(20, hours=parse_meeting_times([hours]), group=name)
         return Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, fit=requirements, accept=True)._replace(**fields)
 
     def correct(name, attribution, day="", **fields):

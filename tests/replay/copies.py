@@ -81,8 +81,10 @@ def _summary(copy):
     }
     # Probes sample the occupancy. These attributes, which the digest omits, show a difference at any other time.
     for term in copy.machine.inventory.terms.values():
-        summary[f"free rooms of {term.name}"] = term.free, term.timetable.rooms, term.timetable._spans
-        summary[f"weeks of {term.name}"] = {slot: rooms for slot, rooms in term.timetable._any_week.items() if rooms}
+        summary[f"free rooms of {term.name}"] = term.free, term.timetable.rooms, term.timetable._rooms_by_span
+        summary[f"weeks of {term.name}"] = {
+            slot: rooms for slot, rooms in term.timetable._rooms_in_any_week.items() if rooms
+        }
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
@@ -101,7 +103,7 @@ def _allocations_of_state(machine):
     return {
         transaction: inventory.placements(transaction)
         for term in inventory.terms.values()
-        for transaction, _ in inventory.confirmed(term)
+        for transaction, _ in inventory.confirmed_outcomes(term)
     }
 
 
@@ -109,6 +111,6 @@ def _allocations_of_history(history):
     allocations = {}
     for row, ended_seq in enumerate(history.ended):
         if history.answered[row] and not ended_seq and (placements := history.placements(row, history.seq)):
-            transaction = history.asker_of(row).faculty_id, request_id_of(history.transaction_id(row))
-            allocations[transaction] = history.wish_of(row).fit or ANY, placements
+            transaction = history.requester_of(row).faculty_id, request_id_of(history.transaction_id(row))
+            allocations[transaction] = history.parameters_of(row).fit or ANY, placements
     return allocations

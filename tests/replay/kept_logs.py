@@ -42,7 +42,7 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.domain.catalog import OwningFaculty
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import VERSIONS
@@ -95,7 +95,7 @@ def summarize(log: LmdbLog) -> dict[str, Any]:
     for batch in log.batches():
         fold.apply(batch)
         kinds |= event_kinds(batch)
-        for line in exporter.feed(batch):
+        for line in exporter.export_batch(batch):
             export_hash.update(json.dumps(line, ensure_ascii=False, sort_keys=True).encode())
     head = log.head()
     return {
@@ -174,14 +174,16 @@ def share_rooms(driver: Driver) -> None:
     """Share rooms by hour and by week, with a move and with requests that are denied for an overlap."""
     driver.do(OpenTerm("small", "2027-2", LABELLED.rooms[:1], "operator:ana"))
     for number, hours in enumerate((("MO 08:00-09:50", "WE 08:00-09:50"), ("MO 10:00-11:50",), ("WE 09:00-10:50",))):
-        requirements = Requirements(20, (), (), hours_of(hours), f"0{number}")
+        requirements = Requirements(20, (), (), parse_meeting_times(hours), f"0{number}")
         driver.do(Reserve(f"group {number}", 1, "F1", 1, "P1", "2027-2", 1, 0, False, requirements))
         driver.do(Answer(f"group {number}", 1, True))
     driver.do(OpenTerm("larger", "2027-2", LABELLED.rooms[:2], "operator:ana"))
     changes = (Change(1, "group 1", LABELLED.rooms[0].id, None),)
     driver.do(Correct("move", "2027-2", "operator:ana", "wheelchair", (), (), changes))
     for number, weeks in enumerate(("1-7", "8", "7")):
-        requirements = Requirements(20, (), ("A2",), hours_of(["TU 08:00-09:50"]), "lab", weeks_of([weeks]))
+        requirements = Requirements(
+            20, (), ("A2",), parse_meeting_times(["TU 08:00-09:50"]), "lab", parse_week_ranges([weeks])
+        )
         driver.do(Reserve(f"weeks {number}", 1, "F1", 1, "P1", "2027-2", 1 + number // 2, 0, False, requirements))
         driver.do(Answer(f"weeks {number}", 1, True))
 
@@ -207,20 +209,24 @@ def add_term_dates(driver: Driver) -> None:
     driver.do(OpenTerm("dated", term, LABELLED.rooms[:2], "operator:ana"))
     holiday = ("2028-09-04", "2028-09-04", "Labor Day")
     driver.do(SetTermDates("dates", term, "operator:ana", "2028-08-28", "2028-12-15", (holiday,)))
-    weekly = Requirements(20, (), (first,), hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]), "A", also=("BIOL 3560 B",))
-    exam = weekly._replace(wishes=(second,), hours=hours_of(["WE 09:00-11:00"]), weeks=weeks_of(["8"]))
+    weekly = Requirements(
+        20, (), (first,), parse_meeting_times(["MO 08:00-10:00", "WE 08:00-10:00"]), "A", also=("BIOL 3560 B",)
+    )
+    exam = weekly._replace(
+        wishes=(second,), hours=parse_meeting_times(["WE 09:00-11:00"]), weeks=parse_week_ranges(["8"])
+    )
     for name, rooms, requirements in (("weekly", 1, weekly), ("exam", 1, exam), ("denied", 2, weekly)):
         driver.do(Reserve(name, 1, "F1", 1, "P1", term, rooms, 0, False, requirements))
         driver.do(Answer(name, 1, True))
     closure = CorrectPlacements(
         "close", term, "operator:ana", "painting", (first,), changes=(Change(1, "weekly", first, None),),
-        at=(Period(weeks=weeks_of(["7-8"])),), allow_unplaced=True,
+        at=(Period(weeks=parse_week_ranges(["7-8"])),), allow_unplaced=True,
     )  # fmt: skip
     driver.do(closure)
     history = RequestHistory.of(driver.batches)
     driver.do(inverse_of(history, history.seq, "undo", "operator:ana", "late"))
     driver.do(closure._replace(transaction_id="close again"))
-    amendment = Amendment(1, "weekly", 25, hours_of(["WE 08:00-10:00", "FR 08:00-10:00"]))
+    amendment = Amendment(1, "weekly", 25, parse_meeting_times(["WE 08:00-10:00", "FR 08:00-10:00"]))
     driver.do(CorrectPlacements("amend", term, "faculty:1", "", amendments=(amendment,)))
 
 
@@ -232,13 +238,16 @@ def add_dated_bookings(driver: Driver) -> None:
     ):  # fmt: skip
         driver.do(OpenTerm(f"open {name}", name, LABELLED.rooms[:2], "operator:ana"))
         driver.do(SetTermDates(f"dates {name}", name, "operator:ana", first, "2029-03-02", breaks))
-    monday = Requirements(20, hours=hours_of(["MO 08:00-10:00"]))
+    monday = Requirements(20, hours=parse_meeting_times(["MO 08:00-10:00"]))
     requests = {
         "series": (term, monday._replace(first="2029-01-10", last="2029-02-26", details=(("title", "Genética"),))),
-        "released": (term, monday._replace(weeks=weeks_of(["1-6"]), skips_breaks=True, origin=(("id", "4711"),))),
+        "released": (
+            term,
+            monday._replace(weeks=parse_week_ranges(["1-6"]), skips_breaks=True, origin=(("id", "4711"),)),
+        ),
         "talks": (term, Requirements(dates=(("2029-02-06", 540, 600), ("2029-02-13", 570, 660)))),
         "too large": (term, monday._replace(seats=900, origin=(("id", "4712"),))),
-        "late": (other_term, Requirements(hours=hours_of(["TU 09:00-10:00"]), since="2029-02-01")),
+        "late": (other_term, Requirements(hours=parse_meeting_times(["TU 09:00-10:00"]), since="2029-02-01")),
     }
     for name, (term_name, requirements) in requests.items():
         driver.do(
@@ -246,7 +255,7 @@ def add_dated_bookings(driver: Driver) -> None:
         )
     driver.do(Release("released", 1, "operator:ana", "not in the list", since=today, by_import=True))
     for name, amendment, day in (
-        ("later", Amendment(1, "series", 25, hours_of(["MO 10:00-12:00"])), ""),
+        ("later", Amendment(1, "series", 25, parse_meeting_times(["MO 10:00-12:00"])), ""),
         ("cancel", Amendment(1, "series", cancels=True), "2029-02-12"),
         ("postpone", Amendment(1, "series", dates=(("2029-02-21", 840, 960),)), "2029-02-19"),
     ):
@@ -262,10 +271,10 @@ def cancel_bookings(driver: Driver) -> None:
         requirements = Requirements(group=name, dates=((day, 840, 900),))
         driver.do(Reserve(name, 1, "F1", 1, "P1", term, 1, 0, False, requirements, planned="A2", accept=True))
         history = RequestHistory.of(driver.batches)
-        booking = booking_at(history, *history.rows_with(name), history.seq)
-        [meeting] = booking.dated(booking.meetings).occurrences()
+        booking = booking_at(history, *history.rows_with_id(name), history.seq)
+        [meeting] = booking.dated_times(booking.meetings).occurrences()
         base = CorrectPlacements(f"cancel {name}", term, "operator:ana", "speaker is ill")
-        driver.do(BookingEditor(booking, base).meeting(meeting.day).cancel())
+        driver.do(BookingEditor(booking, base).select_meeting(meeting.day).cancel())
     history = RequestHistory.of(driver.batches)
     driver.do(inverse_of(history, history.seq, "restore", "operator:ana", "recovered"))
 

@@ -104,7 +104,7 @@ def _occupancy_probes(history, term, random):
         if not times:
             continue
         faculty_id = random.randint(1, 2)
-        free = availability.free_during(times) & catalog.open_to(faculty_id)
+        free = availability.free_during(times) & catalog.rooms_open_to(faculty_id)
         request = _request(
             term.name, faculty_id, classrooms=catalog.total, labs=catalog.labs_total, partial=True, fit=requirements
         )
@@ -114,12 +114,12 @@ def _occupancy_probes(history, term, random):
 
 
 def _rows_of(history, term):
-    return [row for row in range(len(history.decided)) if history.wish_of(row).term == term.name]
+    return [row for row in range(len(history.decided)) if history.parameters_of(row).term == term.name]
 
 
 def _notes_of(history, term):
     """Return the term's events that concern no single request, by sequence number."""
-    notes = {seq: history.note(seq) for seq in range(term.opened_seq, history.seq + 1)}
+    notes = {seq: history.event_summary(seq) for seq in range(term.opened_seq, history.seq + 1)}
     return {seq: note for seq, note in notes.items() if note and ("term", term.name) in note.body}
 
 
@@ -137,7 +137,7 @@ def _term_probes(history, term):
     yield Probe(CloseTerm(term.name, OPERATOR), totals)
 
     # The configuration need not name a term whose rooms an operator has supplied.
-    is_listed = term.relisted_seqs or is_operator(notes[term.opened_seq].actor)
+    is_listed = term.catalog_change_seqs or is_operator(notes[term.opened_seq].actor)
     code = commands.NOT_ENOUGH_ROOMS if is_listed else commands.UNKNOWN_TERM
     yield Probe(_request(term.name, classrooms=1_000), {"code": code}, terms=frozenset())
 
@@ -167,9 +167,9 @@ def _quota_probes(history, open_terms, random):
     for term_rows in rows.values():  # a reinstatement counts as a request, but is not stored again
         term_rows += [row for row in term_rows for _ in history.reinstatements.get(row, ())]
     reinstated = sum(len(rows[each.name]) - len(set(rows[each.name])) for each in open_terms)
-    requesters = {name: [history.asker_of(row)[:2] for row in term_rows] for name, term_rows in rows.items()}
+    requesters = {name: [history.requester_of(row)[:2] for row in term_rows] for name, term_rows in rows.items()}
     current = [requester for each in open_terms for requester in requesters[each.name]]
-    holders = [history.asker_of(row)[:2] for row, seq in enumerate(history.answered) if not seq]
+    holders = [history.requester_of(row)[:2] for row, seq in enumerate(history.answered) if not seq]
     stored_commands = sum(
         note.type == "Corrected" or is_operator(note.actor)
         for each in open_terms
@@ -177,7 +177,7 @@ def _quota_probes(history, open_terms, random):
     )
     openers = {}
     for name, each in history.terms.items():
-        is_opened_by_request = requesters[name] and not is_operator(history.note(each.opened_seq).actor)
+        is_opened_by_request = requesters[name] and not is_operator(history.event_summary(each.opened_seq).actor)
         openers[name] = requesters[name][0] if is_opened_by_request else (None, None)
 
     request = _request(term.name, faculty_id, program_id, program=history.programs[program])
@@ -208,8 +208,8 @@ def _retry_probes(history, exchange):
     command, answer, seq = exchange
     if isinstance(command, RaiseAlert | ChangeDirectory):
         return
-    row = None if history.note(seq) else history.subjects[seq - 1]
-    term = history.terms[command.term if row is None else history.wish_of(row).term]
+    row = None if history.event_summary(seq) else history.subjects[seq - 1]
+    term = history.terms[command.term if row is None else history.parameters_of(row).term]
     if term.closed_seq is not None and not isinstance(command, CloseTerm):
         names_a_term = not isinstance(command, Release | Reinstate | commands.Answer)
         yield Probe(command, {"code": commands.TERM_CLOSED if names_a_term else commands.UNKNOWN_TRANSACTION})
@@ -232,6 +232,8 @@ def _retry_probes(history, exchange):
         expected = {"events": [], "status": status, "code": code, "seq": history.answered[row]}
         if status == commands.ACCEPTED:
             catalog = term.catalog_at(history.answered[row])
-            expected |= zip(("classrooms", "labs", "mobile"), map(catalog.names, history.chosen(row)), strict=True)
+            expected |= zip(
+                ("classrooms", "labs", "mobile"), map(catalog.names, history.proposed_rooms(row)), strict=True
+            )
             expected["fit"] = answer.fit
         yield Probe(command, expected)

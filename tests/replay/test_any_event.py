@@ -12,10 +12,10 @@ from es.log.snapshot import state_digest
 from es.replication.fold import Fold
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.log_point import SequencePoint
-from ops.log.reader import batches_until, opened, read_committed
+from ops.log.reader import batches_until, open_log_readonly, replay_committed_events
 from ops.rooms.options.allocation_filter import AllocationFilter
 from projections.rooms.commands import CorrectPlacements, PlacementChange, Reserve, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.store import RequestHistory
@@ -67,7 +67,7 @@ def recording(request):
 
 def allocations_in(inventory):
     for term in inventory.terms.values():
-        for (faculty_id, request_id), outcome in inventory.confirmed(term):
+        for (faculty_id, request_id), outcome in inventory.confirmed_outcomes(term):
             requirements, placements = inventory.placements((faculty_id, request_id))
             rooms = frozenset(term.catalog.names(outcome.positions))
             times = tuple((placement.room, placement.times) for placement in placements)
@@ -82,7 +82,7 @@ def current_rooms(history):
     """Return the rooms of each allocation. Like the server, omit allocations whose last room was released."""
     rooms = {
         key_of(allocation): {*allocation.classrooms, *allocation.labs, *allocation.mobile}
-        for allocation in CURRENT.allocations(history)
+        for allocation in CURRENT.select_allocations(history)
     }
     return {key: names for key, names in rooms.items() if names}
 
@@ -98,22 +98,25 @@ def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_p
     data_dir = store(tmp_path / "log", recording.batches)
     path = SnapshotFiles(data_dir, ()).path(recording.history)
     path.parent.mkdir()
-    with opened(data_dir) as log:  # readers must use this snapshot only for later events
+    with open_log_readonly(data_dir) as log:  # readers must use this snapshot only for later events
         path.write_bytes(snapshot.encode(RequestHistory.of(recording.batches[:50]), log, seed=None))
     for seq in range(1, recording.history.seq, 17):  # some of these are inside a batch
         state = Fold([RoomsMachine(CATALOG)])
-        with opened(data_dir) as log:
+        with open_log_readonly(data_dir) as log:
             for batch in batches_until(log, 1, seq):
                 state.apply(batch)
         assert (state.seq, state_digest(state)) == (seq, recording.digests[seq])
-        history = read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))
+        history = replay_committed_events(data_dir, RequestHistory(), at=SequencePoint(seq))
         assert history.seq == seq
         assert current_rooms(history) == {key: each.rooms for key, each in recording.allocations[seq].items()}
 
 
 def test_a17_replay_omits_events_that_have_not_committed(recording, tmp_path):
     commit_seq = recording.batches[-3].last_seq
-    assert read_committed(store(tmp_path / "log", recording.batches, commit_seq), RequestHistory()).seq == commit_seq
+    assert (
+        replay_committed_events(store(tmp_path / "log", recording.batches, commit_seq), RequestHistory()).seq
+        == commit_seq
+    )
 
 
 def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
@@ -132,12 +135,12 @@ def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
     history = recording.history
     for seq in range(1, history.seq, 5):
         expected = set()
-        for row in range(history.rows_until(seq)):
-            if not history.ending_at(row, seq):
-                term, is_held = history.terms[history.wish_of(row).term], not 0 < history.answered[row] <= seq
+        for row in range(history.row_count_until(seq)):
+            if not history.ending_seq_at(row, seq):
+                term, is_held = history.terms[history.parameters_of(row).term], not 0 < history.answered[row] <= seq
                 for position, _, as_lab in history.placements(row, seq):
                     expected.add((position, row, is_held, as_lab and term.catalog.rooms[position].kind != "lab"))
-        assert {holder for term in history.terms.values() for holder in history.holders(term, seq)} == expected
+        assert {holder for term in history.terms.values() for holder in history.room_occupants(term, seq)} == expected
 
 
 def difference(before, after):
@@ -149,10 +152,10 @@ def difference(before, after):
 def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recording):
     history, states = recording.history, recording.allocations
     for seq in range(0, history.seq, 5):
-        changes = CURRENT.changes(history, seq)
+        changes = CURRENT.select_changes(history, seq)
         rooms = {key_of(change.allocation): (set(change.before), set(change.after)) for change in changes}
         assert rooms == difference(states[seq], states[-1])
-    steps = CURRENT._replace(include_ended=True).changes(history, 0)
+    steps = CURRENT._replace(include_ended=True).select_changes(history, 0)
     assert {(step.changed_seq, key_of(step.allocation)): (set(step.before), set(step.after)) for step in steps} == {
         (seq, key): rooms
         for seq, (before, after) in enumerate(pairwise(states), 1)
@@ -172,7 +175,7 @@ def test_a17_room_history_equals_the_periods_in_the_states(recording):
                 continue
             covering = [other for other, bits in enumerate(term.catalog.bits) if bits >> position & 1]
             expected = set().union(*(periods_by_position.get(other, ()) for other in covering))
-            periods = AllocationFilter(name, None, None, room.id, include_ended=True).allocations(history)
+            periods = AllocationFilter(name, None, None, room.id, include_ended=True).select_allocations(history)
             assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
 
 
@@ -193,11 +196,11 @@ def allocation_periods(states, term):
 def test_room_released_and_returned_from_a_day_is_not_reported_as_moved():
     driver, term = Driver(RoomsMachine(CATALOG)), "2025-2"
     driver.do(SetTermDates("dates", term, OPERATOR, "2025-09-01", "2025-11-28"))
-    requirements = Requirements(hours=hours_of(["MO 08:00-09:50"]))
+    requirements = Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]))
     [room] = driver.do(Reserve("t1", 1, "F", 1, "P", term, 1, 0, fit=requirements, accept=True)).classrooms
     for name, old_room, new_room in (("release", room, ""), ("return", "", room)):
         change = PlacementChange(1, "t1", old_room, new_room)
         driver.do(CorrectPlacements(name, term, OPERATOR, "repair", changes=(change,), since="2025-10-01"))
     history = RequestHistory.of(driver.batches)
-    steps = CURRENT._replace(include_ended=True).changes(history, history.seq - 2)
+    steps = CURRENT._replace(include_ended=True).select_changes(history, history.seq - 2)
     assert [step.change for step in steps] == ["released", "added"]

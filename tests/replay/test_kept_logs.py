@@ -53,7 +53,7 @@ def test_every_way_of_upcasting_appends_only_the_defaults_of_later_fields(name: 
         later_fields = record_type._fields[len(fields) :]
         expected = (*fields, *(record_type._field_defaults[field] for field in later_fields))
         assert all_fields(record_of(entry)) == expected
-        assert UPCASTER.current(entry.type, entry.version, entry.body) == expected
+        assert UPCASTER.to_latest_version(entry.type, entry.version, entry.body) == expected
 
 
 def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:
@@ -68,9 +68,9 @@ def test_no_export_or_summary_has_the_hash_of_a_secret() -> None:
     exporter = EventExporter()
     with open_stored_log("rooms-people") as log:
         batches = list(log.batches())
-    exported = [event for batch in batches for event in exporter.feed(batch)]
+    exported = [event for batch in batches for event in exporter.export_batch(batch)]
     history = RequestHistory.of(batches)
-    shown = str((exported, list(map(event_summaries.row, exported)), history.notes.values))
+    shown = str((exported, list(map(event_summaries.event_row, exported)), history.notes.values))
     for secret_hash in SECRET_HASHES:
         assert any(secret_hash.encode() in batch.data for batch in batches)
         assert secret_hash not in shown

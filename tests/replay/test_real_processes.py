@@ -7,10 +7,10 @@ from random import Random
 from es.replication.fold import Fold
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.log.reader import opened, read_committed
+from ops.log.reader import open_log_readonly, replay_committed_events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Reserve
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -62,7 +62,7 @@ def test_a17_copies_agree_after_each_server_is_killed(tmp_path):
         wait_at_rest(running)
         copies = {name: copy for data_dir in data_dirs(running) for name, copy in read_copies(data_dir, journal)}
         answer = ask(sol(TERM, 1_000, 1_000, parcial=True, horario=MONDAY))
-    requirements = Requirements(hours=hours_of(MONDAY))
+    requirements = Requirements(hours=parse_meeting_times(MONDAY))
     free_rooms = Probe(
         Reserve("probe", 501, "F", 1, "P", TERM, 1_000, 1_000, partial=True, fit=requirements),
         {"classrooms": tuple(answer["aulas"]), "labs": tuple(answer["laboratorios"])},
@@ -78,14 +78,14 @@ def empty_copy():
 def save_snapshots(running, name):
     """Write a stopped server's snapshots, which it would otherwise do only after thousands of events."""
     data_dir, keys = running.config.server(name).data, SigningKeys(running.config.keys, name)
-    with opened(data_dir) as log:
+    with open_log_readonly(data_dir) as log:
         for projection in empty_copy().caught_up(log, log.commit_seq()):
-            SnapshotFiles(data_dir, keys.of(name)).write(projection, log, keys.seed)
+            SnapshotFiles(data_dir, keys.public_keys_of(name)).write(projection, log, keys.seed)
 
 
 def read_copies(data_dir, journal):
-    yield f"the snapshots of {data_dir.name}", Copy(*(read_committed(data_dir, each) for each in empty_copy()))
-    with opened(data_dir) as log:
+    yield f"the snapshots of {data_dir.name}", Copy(*(replay_committed_events(data_dir, each) for each in empty_copy()))
+    with open_log_readonly(data_dir) as log:
         assert check_rooms(log.batches(), journal.accepted()) == []
         replay = empty_copy().caught_up(log, log.commit_seq())
     yield f"a replay of {data_dir.name}", replay

@@ -51,15 +51,17 @@ def test_stored_snapshots_of_layout_2_equal_a_replay_of_their_log() -> None:
     assert [(meeting.room, meeting.section.names) for meeting in query.meetings_on(date(2028, 10, 11))] == [
         ("A2", ("P1 A", "BIOL 3560 B"))
     ]
-    assert [entry.unplaced.date_ranges() for entry in query.unplaced()] == [[(date(2028, 10, 18), date(2028, 10, 18))]]
+    assert [entry.unplaced.date_ranges() for entry in query.unplaced_sections()] == [
+        [(date(2028, 10, 18), date(2028, 10, 18))]
+    ]
 
 
 def test_stored_snapshots_of_layout_3_have_the_meetings_that_were_booked() -> None:
     history = restored_history("rooms-bookings")
 
     def meetings(name: str) -> list[str]:
-        [row] = history.rows_with(name)
-        calendar = history.terms[history.wish_of(row).term].calendar_at(history.seq)
+        [row] = history.rows_with_id(name)
+        calendar = history.terms[history.parameters_of(row).term].calendar_at(history.seq)
         placements = (history.past_placements if history.ended[row] else history.placements)(row, history.seq)
         return sorted(
             f"{day:%m-%d} {start // 60}h"
@@ -71,8 +73,8 @@ def test_stored_snapshots_of_layout_3_have_the_meetings_that_were_booked() -> No
     assert meetings("released") == ["01-08 8h", "01-15 8h", "01-22 8h"]
     assert meetings("talks") == ["02-06 9h", "02-13 9h"]
     assert meetings("late") == ["02-06 9h", "02-13 9h", "02-20 9h", "02-27 9h"]
-    [series], [refused] = history.rows_with("series"), history.rows_with("too large")
-    requirements = history.wish_of(series).fit
+    [series], [refused] = history.rows_with_id("series"), history.rows_with_id("too large")
+    requirements = history.parameters_of(series).fit
     assert (requirements.title, requirements.seats, requirements.seats_on(date(2029, 1, 22))) == ("Genética", 25, 20)
     assert history.unsatisfiable == history.dismissed.keys() == {refused}
 
@@ -83,16 +85,16 @@ def test_stored_snapshots_of_layout_4_have_the_directory_the_people_and_a_reinst
     assert {grant.name for grant in directory.grants.values()} >= {"Olga", "sis"}
     assert (directory.current_term, directory.faculties) == ("2030-1", {7: "Music"})
     assert known_people(history) == ["Olga", "root", "sis"]
-    [row] = history.rows_with("genetics")
+    [row] = history.rows_with_id("genetics")
     [reinstatement] = history.reinstatements[row]
     assert history.attribution(reinstatement.released_seq).import_id == "import 1"
     query = PlacementQuery(history, "2030-1")
     mondays = [date(2030, 1, 21), date(2030, 1, 28), date(2030, 2, 4), date(2030, 2, 11)]
     assert [[meeting.room for meeting in query.meetings_on(day)] for day in mondays] == [["A1"], [], ["A2"], ["A1"]]
-    assert history.wish_of(row).fit.name == "Genética I"
+    assert history.parameters_of(row).fit.name == "Genética I"
 
 
 def test_stored_booking_without_meetings_is_released() -> None:
-    allocations = AllocationHistory(restored_history("rooms-cancelled")).of("2029-1")
+    allocations = AllocationHistory(restored_history("rooms-cancelled")).allocations_in("2029-1")
     states = {allocation.group: (allocation.state, allocation.classrooms) for allocation in allocations}
     assert (states["cancelled"], states["restored"]) == (("released", []), ("confirmed", ["A2"]))

@@ -24,13 +24,13 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.domain.catalog import OwningFaculty, Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from tests.property.bookings.campus import OPERATOR, Campus
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.probes import Probe, probes_for
 
-MONDAY = Requirements(hours=hours_of(["MO 08:00-10:00"]))
+MONDAY = Requirements(hours=parse_meeting_times(["MO 08:00-10:00"]))
 USED_ROOMS = ["held", "held all week", "taken", "some weeks", "moved from", "moved to", "amended", "other term"]
 REMOVABLE_ROOMS = ["released", "closed", "closed later"]
 
@@ -56,16 +56,16 @@ OCCUPY_EVERY_ROOM = [
     request("held", accept=False),
     request("held all week", None, accept=False),
     request("taken", None),
-    request("some weeks", MONDAY._replace(weeks=weeks_of(["3"]))),
+    request("some weeks", MONDAY._replace(weeks=parse_week_ranges(["3"]))),
     request("other term", term="other"),
-    request("other term", Requirements(hours=hours_of(["WE 08:00-10:00"])), "other", accept=False)._replace(
+    request("other term", Requirements(hours=parse_meeting_times(["WE 08:00-10:00"])), "other", accept=False)._replace(
         transaction_id="held in other term"
     ),
     request("moved from"),
     correction("move", changes=(Change(1, "moved from", "moved from", "moved to"),), first="2026-09-21"),
     request("amended"),
     correction("amend", amendments=(Amendment(1, "amended", seats=20),)),
-    correction("amend again", amendments=(Amendment(1, "amended", hours=hours_of(["WE 08:00-10:00"])),)),
+    correction("amend again", amendments=(Amendment(1, "amended", hours=parse_meeting_times(["WE 08:00-10:00"])),)),
     request("released"),
     Release("released", 1, OPERATOR, "test", since="2026-09-23"),
     Correct("close", "main", OPERATOR, "test", closes=("closed",)),
@@ -129,7 +129,7 @@ def assert_copies_decide(commands, probes):
 
 
 def test_releasing_some_weeks_of_a_room_keeps_its_other_weeks_taken():
-    early, late = (MONDAY._replace(weeks=weeks_of([weeks])) for weeks in ("1-7", "8-14"))
+    early, late = (MONDAY._replace(weeks=parse_week_ranges([weeks])) for weeks in ("1-7", "8-14"))
     commands = [
         OpenTerm("open", "main", room_list(["A"]), OPERATOR),
         request("A", early)._replace(transaction_id="early"),

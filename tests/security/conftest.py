@@ -10,7 +10,7 @@ import pytest
 from nodes.keys.public_keys import remove_allowed
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal
-from ops.config.directory import log_directory, prepare
+from ops.config.directory import log_directory, prepare_cluster
 from tests.process.fixtures import clients, journal, term
 from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check
@@ -32,7 +32,7 @@ SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "
 def running(tmp_path_factory: pytest.TempPathFactory, journal: Journal) -> Iterator[RunningCluster]:
     """A cluster with two faculties. At teardown, its logs are checked against the results that clients saw."""
     directory = tmp_path_factory.mktemp("c") / "c"
-    config = prepare(directory, faculties=2, overrides={})
+    config = prepare_cluster(directory, faculties=2, overrides={})
     ensure_keys(config, map(principal, (*EXTRA_PRINCIPALS, *REVOKED_PRINCIPALS)))
     with cluster(directory, settings=SETTINGS) as started:
         for name in REVOKED_PRINCIPALS:

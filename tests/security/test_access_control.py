@@ -29,7 +29,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
 )
-from nodes.rooms.wire.schema import DirectoryRequest, wire_map
+from nodes.rooms.wire.schema import DirectoryRequest, to_wire_map
 from projections.rooms.directory.events import GrantCreated
 from projections.rooms.directory.grants import TOKEN
 from tests.api.feeds import grants_of
@@ -429,7 +429,7 @@ def test_faculty_and_program_keys_cannot_create_a_grant_or_name_a_person(
         return receive_reply(raw_clients.connect_as(principal, listeners[listener_name], dump(message, JSON)))
 
     token = grant(term, "operator:ana", kind=TOKEN)
-    creation = wire_map(DirectoryRequest(new_id(), GrantCreated(token)))
+    creation = to_wire_map(DirectoryRequest(new_id(), GrantCreated(token)))
     person = {"autor": {"nombre": "Olga", "via": "proxy"}}
     program_request = {"programa": running.config.faculty(1).programs[1], "salones": 1, "laboratorios": 0}
     seq = running.active()["seq"]

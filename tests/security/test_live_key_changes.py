@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 import zmq
 
-from ops.config.directory import read_processes
+from ops.config.directory import read_process_ids
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.verdict import Journal, askers_after
 from tests.process.wire_client import Clients, ack, sol
@@ -101,7 +101,7 @@ def test_key_rotation_under_load_needs_no_restart_and_loses_no_request(
     running.wait_ready()
     program = clients.req(running.config.faculty(1).endpoint)
     journal.saw(1, program.ask({"programa": "Historia", "salones": 1, "laboratorios": 0, "semestre": term}))
-    pids, old_key = read_processes(running.directory), WireKeys(running).public(owner)
+    pids, old_key = read_process_ids(running.directory), WireKeys(running).public(owner)
     with steady_load(running.config, journal) as loads, monitor_disconnects(program.socket) as disconnects:
         await_results(loads)
         run_keys_command(running, "rotate", owner)
@@ -110,7 +110,7 @@ def test_key_rotation_under_load_needs_no_restart_and_loses_no_request(
         running.wait_ready()
         await_results(loads)
         assert bool(disconnects.poll(0)) == (owner == "faculty:1"), "only its faculty's rotation disconnects a program"
-    assert read_processes(running.directory) == pids, "no process may be restarted"
+    assert read_process_ids(running.directory) == pids, "no process may be restarted"
     assert {res.status for load in loads for res in load.results} == {"ACCEPTED"}
 
 

@@ -15,7 +15,7 @@ from nodes.keys import principals
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity
-from ops.cluster.status_polling import process_names
+from ops.cluster.status_polling import urls_by_process_name
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from tests.process.running_cluster import metrics, wait_for
 from tests.process.verdict import events_of
@@ -127,7 +127,7 @@ def _in_sync(cluster: TappedCluster) -> bool:
 
 def _malformed(cluster: TappedCluster) -> float:
     """Return the number of malformed messages that reached any process."""
-    http_addresses = process_names(cluster.config).values()
+    http_addresses = urls_by_process_name(cluster.config).values()
     reasons = ("malformed", "bad frames", "bad_frames", "bad field", "bad_field", "bad_beat")
     return sum(
         metrics(http).get(f'rsm_ignored_total{{why="{reason}"}}', 0) for http in http_addresses for reason in reasons

@@ -13,8 +13,8 @@ from nodes.keys.secret_keys import secret_path
 from nodes.replication.datadir import initialise
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal, principal
-from ops.config.directory import config_in_force, prepare
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import config_in_force, prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import aulario
 from tests.security.secret_texts import contains_secret, secret_texts
 
@@ -27,7 +27,7 @@ OTHER_PRINCIPAL = principal("server:b")
 def initialised(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The directory of a cluster that has data directories and keys, and has never run."""
     directory = tmp_path_factory.mktemp("k") / "c"
-    config = prepare(directory, base_port=free_base_port(), faculties=1, overrides={})
+    config = prepare_cluster(directory, base_port=find_free_base_port(), faculties=1, overrides={})
     initialise(config)
     ensure_keys(config)
     return directory

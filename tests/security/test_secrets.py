@@ -13,8 +13,8 @@ from stat import S_IMODE, S_ISSOCK
 import pytest
 
 from nodes.config.cluster import http_address
-from ops.cluster.status_polling import process_names
-from ops.config.directory import read_processes
+from ops.cluster.status_polling import urls_by_process_name
+from ops.config.directory import read_process_ids
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.wire_client import ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys
@@ -56,7 +56,7 @@ def _has_refused(listener: Listener, count: int) -> bool:
 
 def processes(running: RunningCluster) -> Iterator[int]:
     """Yield the pids of `up`, the processes that it started, and the servers' workers."""
-    started_pids: set[int] = set(read_processes(running.directory).values())
+    started_pids: set[int] = set(read_process_ids(running.directory).values())
     yield from started_pids
     yield from {_parent(pid) for pid in started_pids}
     for server in running.complete_status()["servers"]:
@@ -103,7 +103,7 @@ def test_secret_keys_appear_only_in_their_key_files(
 def test_secret_keys_do_not_appear_in_http_responses_or_command_output(
     exercised_cluster: RunningCluster, secrets: frozenset[bytes]
 ) -> None:
-    for http in process_names(exercised_cluster.config).values():
+    for http in urls_by_process_name(exercised_cluster.config).values():
         for target in TARGETS:
             assert not contains_secret(get(http, target), secrets)
     results = [
@@ -154,7 +154,7 @@ def test_worker_socket_is_accessible_only_to_its_owner(running: RunningCluster) 
 
 def test_http_listens_only_on_127_0_0_1(running: RunningCluster) -> None:
     """A socket bound to the wildcard address would also accept connections on 127.0.0.2."""
-    for http in process_names(running.config).values():
+    for http in urls_by_process_name(running.config).values():
         _, port = http_address(http)
         assert get(http, "/livez") == b"ok\n"
         with socket.socket() as probe:

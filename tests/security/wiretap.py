@@ -16,12 +16,12 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from ops.cluster.launcher import running_cluster
-from ops.cluster.status_polling import observe
-from ops.config.directory import prepare
+from ops.cluster.status_polling import fetch_cluster_status
+from ops.config.directory import prepare_cluster
 from ops.lab.drills.environments import Link
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.drills.tcp_relay_environment import TcpRelayEnvironment
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import wait_for
 from tests.security.steady_load import final_result
 
@@ -103,7 +103,7 @@ class TappedCluster(NamedTuple):
         return wait_for(self._active, "one active server")
 
     def _active(self) -> str | None:
-        active = [server["name"] for server in observe(self.config)["servers"] if server["active"]]
+        active = [server["name"] for server in fetch_cluster_status(self.config)["servers"] if server["active"]]
         return active[0] if len(active) == 1 else None
 
     def passive(self) -> str:
@@ -113,7 +113,9 @@ class TappedCluster(NamedTuple):
     def head(self) -> int:
         """Return the last seq in the active server's log."""
         active = self.active()
-        seq: int = next(server["seq"] for server in observe(self.config)["servers"] if server["name"] == active)
+        seq: int = next(
+            server["seq"] for server in fetch_cluster_status(self.config)["servers"] if server["name"] == active
+        )
         return seq
 
     def ask(self, faculty_id: int, request: ProgramRequest) -> Res:
@@ -136,10 +138,10 @@ def _port(endpoint: str) -> int:
 def tapped_cluster(directory: Path, security: str, extra_principal: Principal = FACULTY) -> Iterator[TappedCluster]:
     """Start a wiretapped cluster with one faculty per messaging pattern, and wait until it is in sync."""
     overrides = {"timing.profile": "slow", "security": security}
-    config = prepare(directory, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides=overrides)
+    config = prepare_cluster(directory, base_port=find_free_base_port(), faculties=2, pattern=BOTH, overrides=overrides)
     ensure_keys(config, [extra_principal])
     tap = Wiretap()
     with ExitStack() as stack:
         lab = TcpRelayEnvironment(directory, config, stack, tap)
-        cluster = stack.enter_context(running_cluster(directory, lab.config, lab.surroundings))
+        cluster = stack.enter_context(running_cluster(directory, lab.config, lab.launch_options))
         yield TappedCluster(tap, config, lab.config, cluster.ready)

@@ -14,7 +14,7 @@ from es.testing.directed_schedules import DIRECTED
 from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import play
 from ops.lab.sim import mutant_search
-from ops.lab.sim.mutant_search import search
+from ops.lab.sim.mutant_search import search_for_mutants
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import LEDGER, ROOMS, SEEDS_PER_TASK, SeededSchedule, SuiteTotals, run_schedule, run_schedules
@@ -97,10 +97,12 @@ def test_mutant_search_reports_the_first_seed_that_detects_the_mutant(jobs: int)
     schedule = FOUND_AT["joining early"]
     assert isinstance(schedule, SeededSchedule)
     with open_pool(jobs) as pool:
-        (result,) = search(pool, ["joining early"], [LEDGER, ROOMS], range(schedule.seed + 60), progress_reports.append)
+        (result,) = search_for_mutants(
+            pool, ["joining early"], [LEDGER, ROOMS], range(schedule.seed + 60), progress_reports.append
+        )
     assert result.seeded is not None
     assert result.seeded.where == schedule
-    assert (result.seeded.invariant, progress_reports, result.survives) == ("I4", [1], False)
+    assert (result.seeded.invariant, progress_reports, result.is_undetected) == ("I4", [1], False)
 
 
 @pytest.mark.prove
@@ -113,14 +115,18 @@ def test_mutant_search_runs_no_more_seeds_after_detecting_the_mutant(monkeypatch
 
     monkeypatch.setattr(mutant_search, "run_schedules", run)
     with open_pool(1) as pool:
-        search(pool, ["reply before replication"], [LEDGER, ROOMS], range(10 * SEEDS_PER_TASK), lambda _: None)
+        search_for_mutants(
+            pool, ["reply before replication"], [LEDGER, ROOMS], range(10 * SEEDS_PER_TASK), lambda _: None
+        )
     assert first_seeds == [0]
 
 
 @pytest.mark.prove
 def test_search_reports_directed_schedules_separately_from_seeds() -> None:
     with open_pool(1) as pool:
-        (result,) = search(pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None)
+        (result,) = search_for_mutants(
+            pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None
+        )
     assert result.seeded is None
-    assert {"pending given up without asking", "read without the lease of pending"} == set(result.row()["directed"])
-    assert not result.survives
+    assert {"pending given up without asking", "read without the lease of pending"} == set(result.to_row()["directed"])
+    assert not result.is_undetected

@@ -36,7 +36,7 @@ CHUNK = 10
 def test_every_invariant_holds_in_every_schedule(load: str, first_seed: int) -> None:
     for seed in range(first_seed, first_seed + CHUNK):
         totals = run_schedules([SeededSchedule(load, seed)])
-        assert totals.failure is None, f"{totals.failure}\nreplay: {totals.failure.replay(None)}"
+        assert totals.failure is None, f"{totals.failure}\nreplay: {totals.failure.replay_command(None)}"
         assert totals.schedules == 1
         assert totals.commands >= COMMANDS_MIN == 100
         assert totals.faults >= FAULTS_MIN == 3

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from es.testing.fault_profile import RATES
 from ops.cli import cli
 from ops.lab.sim import command
-from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, shrink, watch
+from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, run_with_trace, shrink_schedule
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
 from tests.simulation.test_sim_command import outcome, sim
@@ -30,7 +30,7 @@ def failing(mutant: str) -> SeededSchedule:
 
 @cache
 def shrunk_once(mutant: str) -> ShrinkResult:
-    return shrink(failing(mutant), mutant, runs_max=100, seconds_max=math.inf)
+    return shrink_schedule(failing(mutant), mutant, runs_max=100, seconds_max=math.inf)
 
 
 @pytest.mark.parametrize("mutant", [pytest.param(MUTANTS[0], marks=pytest.mark.prove), MUTANTS[1]])
@@ -43,14 +43,16 @@ def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: s
     assert len(shrunk_run.trace) < 60
     assert shrunk_run.trace[-1] == f"VIOLATION {shrunk_run.failure.sentence}"
     assert result.runs <= 100
-    assert watch(shrunk_run.schedule, mutant) == shrunk_run
+    assert run_with_trace(shrunk_run.schedule, mutant) == shrunk_run
 
 
 def test_command_prints_the_shrunk_violation_with_a_replay_command(monkeypatch: pytest.MonkeyPatch) -> None:
     mutant = MUTANTS[1]
     schedule = failing(mutant)
     # The test above needs the same search, which takes seconds.
-    monkeypatch.setattr(command, "shrink", lambda *arguments: {(schedule, mutant): shrunk_once(mutant)}[arguments])
+    monkeypatch.setattr(
+        command, "shrink_schedule", lambda *arguments: {(schedule, mutant): shrunk_once(mutant)}[arguments]
+    )
     options = f"--load {schedule.load} --seed {schedule.seed}"
     result = sim(*options.split(), "--mutant", mutant, "-o", "json")
     (failure,) = outcome(result)["failures"]
@@ -69,21 +71,21 @@ def test_printed_replay_command_reproduces_the_trace() -> None:
     mutant = MULTI_FAULT_MUTANT
     shrunk_run = shrunk_once(mutant).after
     assert shrunk_run.failure is not None
-    program, *arguments = shlex.split(shrunk_run.failure.replay(mutant))
+    program, *arguments = shlex.split(shrunk_run.failure.replay_command(mutant))
     result = CliRunner().invoke(cli, arguments)
     assert (program, result.exit_code) == ("aulario", 1)
     assert "\n".join(shrunk_run.trace) in result.stdout
 
 
 def test_shrinking_respects_its_run_and_time_limits() -> None:
-    assert shrink(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, runs_max=3, seconds_max=math.inf).runs == 3
-    result = shrink(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, seconds_max=0.0)
+    assert shrink_schedule(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, runs_max=3, seconds_max=math.inf).runs == 3
+    result = shrink_schedule(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, seconds_max=0.0)
     assert (result.runs, result.before) == (0, result.after)
 
 
 def test_passing_schedule_cannot_be_shrunk() -> None:
     with pytest.raises(ValueError, match="it does not fail"):
-        shrink(SeededSchedule(LEDGER, 7), None)
+        shrink_schedule(SeededSchedule(LEDGER, 7), None)
 
 
 def test_omitting_a_fault_keeps_the_kind_and_time_of_the_other_faults() -> None:
@@ -91,9 +93,9 @@ def test_omitting_a_fault_keeps_the_kind_and_time_of_the_other_faults() -> None:
         lines = [line for line in schedule_run.trace if "that was fault" in line]
         return dict(zip(schedule_run.struck, lines, strict=True))
 
-    full_run = watch(SeededSchedule(LEDGER, 7), None)
+    full_run = run_with_trace(SeededSchedule(LEDGER, 7), None)
     omitted_fault = full_run.struck[1]
-    reduced_run = watch(SeededSchedule(LEDGER, 7, without=frozenset({omitted_fault})), None)
+    reduced_run = run_with_trace(SeededSchedule(LEDGER, 7, without=frozenset({omitted_fault})), None)
     in_both = faults(full_run).keys() & faults(reduced_run).keys()
     assert omitted_fault not in in_both
     assert max(in_both) > omitted_fault

@@ -104,7 +104,7 @@ def test_sim_exits_with_1_if_a_mutant_is_not_detected() -> None:
 
 
 def test_all_mutants_are_searched_unless_one_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mutant_search, "run_directed", lambda name: [])
+    monkeypatch.setattr(mutant_search, "run_directed_schedules", lambda name: [])
     report = outcome(sim("--mutants", "--seeds", "0", "-o", "json"))
     assert [row["mutant"] for row in report["details"]["mutants"]] == list(MUTANTS)
 
@@ -167,10 +167,10 @@ def test_revision_is_the_git_commit_or_the_package_version(tmp_path: Path, monke
 
     monkeypatch.setattr(code_version, "CHECKOUT", tmp_path)
     monkeypatch.setattr(code_version, "version", lambda name: f"{name} 9.9")
-    assert code_version.revision() == "aulario 9.9"
+    assert code_version.code_revision() == "aulario 9.9"
     git("init", "-q")
     git("commit", "-q", "--allow-empty", "-m", "first")
-    clean_revision = code_version.revision()
+    clean_revision = code_version.code_revision()
     assert len(clean_revision) == 12 and int(clean_revision, 16) >= 0
     (tmp_path / "new").write_text("text")
-    assert code_version.revision() == f"{clean_revision}+changes"
+    assert code_version.code_revision() == f"{clean_revision}+changes"

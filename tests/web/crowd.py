@@ -15,7 +15,7 @@ from pathlib import Path
 
 from nodes.chat.clients import User
 from nodes.chat.rpc_client import open_sockets
-from ops.chat.bootstrap import place_of
+from ops.chat.bootstrap import locate_chat
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import REPOSITORY
 
@@ -32,7 +32,7 @@ def crowd(directory: Path, names: Sequence[str]) -> Iterator[None]:
 
 
 async def _stay_logged_in(directory: Path, names: Sequence[str]) -> None:
-    config = place_of(directory).config
+    config = locate_chat(directory).config
     with open_sockets() as sockets:
         people = [User(config, name, sockets, lambda _: None) for name in names]
         await asyncio.gather(*(person.login() for person in people))

@@ -26,7 +26,7 @@ from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.config.today import NOW_VARIABLE
 from nodes.config.web_interfaces import WebInterfaceConfig
-from nodes.keys.key_management import make_missing
+from nodes.keys.key_management import create_missing_keys
 from nodes.process import logs
 from nodes.process.loop import Loop
 from nodes.replication import server as replication_server
@@ -35,13 +35,13 @@ from nodes.replication.datadir import initialise
 from nodes.rooms.faculty import process as faculty
 from nodes.rooms.server import process as server
 from nodes.transport import sockets
-from ops.cluster.listen_address import listening
-from ops.cluster.status_polling import fetch_status, observe, unreadiness
-from ops.config.application_lookup import principals_of
-from ops.config.directory import log_directory, prepare, run_directory, term_on, write_running_config
-from ops.config.web_address import local_interface, page_url
-from ops.lab.scratch_directory import free_base_port
-from ops.terminal.time_zone import configured_zone, show_times_in
+from ops.cluster.listen_address import open_listeners
+from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
+from ops.config.application_lookup import initial_principals
+from ops.config.directory import log_directory, prepare_cluster, run_directory, term_name_for_date, write_running_config
+from ops.config.web_address import local_web_interface, web_base_url
+from ops.lab.scratch_directory import find_free_base_port
+from ops.terminal.time_zone import configured_zone, set_display_zone
 from ops.web import process as web
 from ops.web.rooms import app as rooms_app
 from ops.web.rooms.actions import commands
@@ -81,7 +81,7 @@ class InProcessCluster:
         os.environ[NOW_VARIABLE] = now
 
     def status(self) -> dict[str, Any]:
-        return observe(self.config)
+        return fetch_cluster_status(self.config)
 
     def active(self) -> dict[str, Any]:
         """Return the status of the primary, which never changes."""
@@ -99,20 +99,22 @@ def in_process_cluster(
     already in `directory` is used. Only one cluster can run at a time, because they would share the environment.
     """
     settings = {**DEFAULT_SETTINGS, NOW_VARIABLE: NOW, **(settings or {})}
-    settings.setdefault("AULARIO_TERM", term_on(datetime.fromisoformat(settings[NOW_VARIABLE])))
+    settings.setdefault("AULARIO_TERM", term_name_for_date(datetime.fromisoformat(settings[NOW_VARIABLE])))
     with ExitStack() as stack:
         stack.enter_context(_environment(settings))
-        config = prepare(directory, base_port=free_base_port(), faculties=faculties, pattern=BOTH, overrides={})
+        config = prepare_cluster(
+            directory, base_port=find_free_base_port(), faculties=faculties, pattern=BOTH, overrides={}
+        )
         initialise(config)
-        make_missing(config.keys, principals_of(config))
+        create_missing_keys(config.keys, initial_principals(config))
 
         # Commands find the configuration of a running cluster through this lock and file.
         run_directory(directory).mkdir(exist_ok=True)
         stack.callback(DirectoryLock(run_directory(directory)).release)
         write_running_config(directory, config)
         stack.enter_context(_logging_to(log_directory(directory) / "cluster.log"))
-        stack.callback(show_times_in, configured_zone())
-        show_times_in(config.time_zone)
+        stack.callback(set_display_zone, configured_zone())
+        set_display_zone(config.time_zone)
 
         stack.enter_context(closing_logs_in_children())
         stack.enter_context(_node(witness, partial(witness.run, config)))
@@ -121,11 +123,13 @@ def in_process_cluster(
         if config.faculties:
             stack.enter_context(_node(faculty, lambda: faculty.run(config, [item.id for item in config.faculties])))
         stack.enter_context(_patient_pages())
-        stack.enter_context(web_server(directory, config, local_interface(config)))
+        stack.enter_context(web_server(directory, config, local_web_interface(config)))
         cluster = InProcessCluster(directory, config)
-        wait_for(lambda: unreadiness(cluster.status()) is None, "a ready cluster")
+        wait_for(lambda: why_cluster_not_ready(cluster.status()) is None, "a ready cluster")
         cluster.ready = cluster.status()
-        wait_for(lambda: (fetch_status(page_url(config)) or {}).get("read", {}).get("rooms"), "pages that read the log")
+        wait_for(
+            lambda: (fetch_status(web_base_url(config)) or {}).get("read", {}).get("rooms"), "pages that read the log"
+        )
         yield cluster
 
 
@@ -234,7 +238,7 @@ def web_server(directory: Path, config: ClusterConfig, interface: WebInterfaceCo
     own_config = replace(config)  # it adopts the log's settings, which the servers must not learn from it
     with ExitStack() as stack:
         stack.callback(gc.set_threshold, *gc.get_threshold())
-        listeners = stack.enter_context(listening("the web server", None, interface.port))
+        listeners = stack.enter_context(open_listeners("the web server", None, interface.port))
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(web, "_WebServer", StoppableServer)
             patch.setattr(web, "interrupt_on_signals", lambda: None)

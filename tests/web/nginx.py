@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 import pytest
 
 from nodes.process.parent_death import die_with_parent
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.command import REPOSITORY
 
@@ -80,7 +80,7 @@ def nginx(directory: Path) -> Iterator[Addresses]:
     """Run nginx as a proxy for `directory/web.sock`. It runs as nobody if the tests run as root."""
     create_certificate(directory / "rooms", HOST)
     (directory / "rooms.htpasswd").write_bytes(PASSWORDS)
-    base = free_base_port(4)
+    base = find_free_base_port(4)
     ports, sign_in = Addresses(base, base + 1, base + 2), base + 3
     listens = f"listen 127.0.0.1:{ports.service} ssl; listen 127.0.0.1:{ports.plain};"
     paths = {"/srv/aulario-web/": f"{directory}/", "/etc/nginx/": f"{directory}/"}

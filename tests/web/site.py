@@ -18,8 +18,8 @@ from playwright.sync_api import TimeoutError as TimedOut
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
-from ops.config.web_address import page_url
-from ops.web.command import new_link
+from ops.config.web_address import web_base_url
+from ops.web.command import create_sign_in_link
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 from tests.unit.ops.command import json_lines
 from tests.web.client import Client
@@ -77,7 +77,7 @@ class Site:
 
     def __init__(self, cluster: RunningCluster | InProcessCluster | StoppedCluster) -> None:
         self.cluster = cluster
-        self.url = page_url(cluster.config)
+        self.url = web_base_url(cluster.config)
 
     def run(self, *arguments: object, code: int = 0) -> str:
         """Run a command and return its output, once the web server has read its events."""
@@ -93,7 +93,7 @@ class Site:
 
     def new_link(self, *principals: str) -> str:
         """Return a new sign-in link, as `aulario web link` does. By default it grants all of the cluster's keys."""
-        return new_link(self.cluster.directory, self.cluster.config, "\n".join(principals))
+        return create_sign_in_link(self.cluster.directory, self.cluster.config, "\n".join(principals))
 
     def browse(self, path: str, *principals: str, language: str = "es", signed_in: bool = True) -> Client:
         """Open a page in a new HTTP client, signed in with all of the cluster's keys or only with `principals`."""

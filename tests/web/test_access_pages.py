@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.rooms.decisions.test_dated_bookings import TODAY
@@ -18,7 +18,7 @@ from tests.web.test_public_timetable import DAY, campus_with
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     directory, campus = tmp_path_factory.mktemp("c"), campus_with("Arts", 7)
-    assert aulario("init", "--dir", directory, "--faculties", 2, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", directory, "--faculties", 2, "--base-port", find_free_base_port()).returncode == 0
     with (directory / "aulario.toml").open("a") as file:
         file.write("\n[web]\npublic_timetable = true\n")
     log = LmdbLog.open(directory / "server-a")

@@ -17,11 +17,11 @@ from playwright.sync_api import Browser, Error, Page, expect
 
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import faculty
-from ops.chat.bootstrap import ensure_config, let_in
-from ops.cluster.sign_in_codes import new_code
+from ops.chat.bootstrap import create_and_allow_keys, ensure_config
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.config.directory import config_in_force
-from ops.config.web_address import page_url
-from ops.lab.scratch_directory import free_base_port
+from ops.config.web_address import web_base_url
+from ops.lab.scratch_directory import find_free_base_port
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import aulario
 from tests.web.nginx import HOST, NOBODYS_GROUP, Addresses, nginx
@@ -65,11 +65,11 @@ def socket_directory() -> Iterator[Path]:
 def directory(tmp_path_factory: pytest.TempPathFactory, socket_directory: Path) -> Iterator[Path]:
     """Run the web server of a stopped cluster and messenger."""
     cluster_directory = tmp_path_factory.mktemp("c")
-    assert aulario("init", "--dir", cluster_directory, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", cluster_directory, "--base-port", find_free_base_port()).returncode == 0
     with (cluster_directory / "aulario.toml").open("a") as file:
         file.write(WEB % socket_directory)
     messenger = config_in_force(ensure_config(config_in_force(cluster_directory), cluster_directory))
-    let_in(messenger.keys, [Principal("user", "ana"), Principal("user", "luis@example.edu")])
+    create_and_allow_keys(messenger.keys, [Principal("user", "ana"), Principal("user", "luis@example.edu")])
     with pages_of(cluster_directory):
         yield cluster_directory
 
@@ -125,7 +125,7 @@ def test_pages_work_at_every_address_of_the_proxy(visitor: Browser, url: str, di
     """Redirects keep the address, and WebSockets share the page's session."""
     page = visit(visitor, url, "")
     assert page.url == f"{url}/entrar?to=/aulas"
-    page.locator("#code").fill(new_code(directory))
+    page.locator("#code").fill(create_sign_in_code(directory))
     with page.expect_websocket() as news:
         page.locator("#code").press("Enter")
         page.wait_for_url(f"{url}/aulas")
@@ -214,7 +214,7 @@ def test_identity_headers_sent_by_the_browser_are_ignored(visitor: Browser, prox
     with suppress(Error):  # a browser with windows would ask for another password, and does not get this far
         page = visit(visitor, proxy.url(proxy.passwords), None, extra_http_headers=claims)
         expect(page.locator("body")).to_contain_text("401")
-    page = visit(visitor, page_url(config_in_force(directory)), None, extra_http_headers=claims)
+    page = visit(visitor, web_base_url(config_in_force(directory)), None, extra_http_headers=claims)
     assert "/entrar" in page.url
 
 
@@ -239,9 +239,9 @@ def test_proxy_allows_uploads_and_urls_up_to_the_web_servers_limits(visitor: Bro
 
 def test_configured_users_get_their_principals_and_other_users_get_none(directory: Path) -> None:
     people = UserSessions(config_in_force(directory), directory)
-    luis = people.named("luis@example.edu")
-    assert (luis.may_be(faculty(1)), luis.may_be(faculty(2))) == (True, False)
-    assert people.named("eva@example.edu").speaks_as == ()
+    luis = people.user_for_proxy_name("luis@example.edu")
+    assert (luis.may_act_as(faculty(1)), luis.may_act_as(faculty(2))) == (True, False)
+    assert people.user_for_proxy_name("eva@example.edu").speaks_as == ()
 
 
 @pytest.mark.parametrize(("web", "message"), [
@@ -249,6 +249,6 @@ def test_configured_users_get_their_principals_and_other_users_get_none(director
     ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is not a principal"),
 ])  # fmt: skip
 def test_invalid_web_settings_are_refused_at_startup(tmp_path: Path, web: str, message: str) -> None:
-    (tmp_path / "aulario.toml").write_text(f"base_port = {free_base_port()}\n[web]\n{web}\n")
+    (tmp_path / "aulario.toml").write_text(f"base_port = {find_free_base_port()}\n[web]\n{web}\n")
     refused = aulario("web", "--dir", tmp_path)
     assert (refused.returncode, message in refused.stderr) == (2, True), refused.stderr

@@ -17,9 +17,9 @@ from python_calamine import CalamineWorkbook
 
 from nodes.chat.wire import ShowGroup
 from nodes.keys.principals import Principal
-from ops.chat.bootstrap import place_of
-from ops.chat.command_helpers import ask_manager
-from ops.chat.sign_in_links import link_of
+from ops.chat.bootstrap import locate_chat
+from ops.chat.command_helpers import send_to_group_manager
+from ops.chat.sign_in_links import create_sign_in_link
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.crowd import crowd
@@ -32,11 +32,11 @@ PROGRAM = "Ingeniería de Sistemas"
 @pytest.fixture
 def window(site: Site, browser: Browser) -> Iterator[BrowserContext]:
     """Provide a browser once the users of earlier tests have left, so that it shows no notices of their departure."""
-    location = place_of(site.cluster.directory)
+    location = locate_chat(site.cluster.directory)
 
     def is_empty() -> bool:
         with ThreadPoolExecutor() as pool:  # the request needs an event loop, and Playwright runs one in this thread
-            [group] = pool.submit(ask_manager, location, ShowGroup(PROGRAM)).result()
+            [group] = pool.submit(send_to_group_manager, location, ShowGroup(PROGRAM)).result()
         return not group["here"]
 
     wait_for(is_empty, "a group without users")
@@ -49,7 +49,7 @@ def enter(site: Site, window: BrowserContext, person: str, group: str | None = P
     """Open a person's chat page and select a group."""
     kind, name = person.split()
     page = window.new_page()
-    page.goto(link_of(place_of(site.cluster.directory), Principal(kind, name)))
+    page.goto(create_sign_in_link(locate_chat(site.cluster.directory), Principal(kind, name)))
     expect(page.locator("#state")).to_have_text("Conectado")
     if group is not None:
         page.locator("#filter").fill(group)
@@ -186,7 +186,7 @@ def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, wi
     rooms.goto(f"{site.url}/aulas?aula=B01-C02")
     expect(rooms.locator("#live")).to_have_text("En vivo")
     ana = window.new_page()
-    ana.goto(link_of(place_of(site.cluster.directory), Principal("user", "ana")))
+    ana.goto(create_sign_in_link(locate_chat(site.cluster.directory), Principal("user", "ana")))
     expect(ana.locator("#chat")).to_be_visible()
     window.clear_cookies()
     site.cluster.kill(site.cluster.wait_alive(site.url)["pid"])
@@ -198,9 +198,9 @@ def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, wi
 
 
 def test_chat_page_passes_layout_and_accessibility_checks_for_each_role(site: Site, visit: Visitor) -> None:
-    location = place_of(site.cluster.directory)
+    location = locate_chat(site.cluster.directory)
     for kind, name in (("user", "ana"), ("censor", "eva"), ("advertiser", "libreria")):
-        page = visit(link_of(location, Principal(kind, name)), signed_in=False)
+        page = visit(create_sign_in_link(location, Principal(kind, name)), signed_in=False)
         expect(page.locator("#state")).to_have_text("Conectado")
         visit.check_look(page, f"chat-{kind}")
 
@@ -218,7 +218,7 @@ def test_allocations_are_announced_once_even_across_a_chat_outage(site: Site, wi
 
     grant(1)
     expect(announcements).to_have_text([re.compile(r"^una vez tiene B\d\d-C\d\d, toda la semana$")])
-    servers = place_of(chat).config.servers
+    servers = locate_chat(chat).config.servers
     leader = wait_for(
         lambda: next((server for server in servers if (fetch_status(server.http) or {}).get("active")), None),
         "an active manager",
@@ -286,7 +286,7 @@ def test_two_devices_of_one_user_show_the_same_messages_in_their_own_languages(
     ana, phone = enter(site, window, "user ana"), enter(site, window, "user luis")
     english_context = new_context(window.browser, locale="en-GB")
     computer = english_context.new_page()
-    computer.goto(link_of(place_of(site.cluster.directory), Principal("user", "luis")))
+    computer.goto(create_sign_in_link(locate_chat(site.cluster.directory), Principal("user", "luis")))
     expect(computer.locator("#state")).to_have_text("Connected")
     write(ana, "a los dos")
     for page in (phone, computer):
@@ -330,7 +330,7 @@ def test_frozen_browser_goes_offline_and_catches_up_after_resuming(site: Site, w
 
 def test_resending_a_message_with_unknown_outcome_stores_it_once(site: Site, window: BrowserContext) -> None:
     ana, luis = enter(site, window, "user ana"), enter(site, window, "user luis")
-    parts = {part.name: part for part in place_of(site.cluster.directory).config.parts}
+    parts = {part.name: part for part in locate_chat(site.cluster.directory).config.parts}
     pids = [site.cluster.wait_alive(parts[f"store-{number}"].http)["pid"] for number in range(1, 5)]
     for pid in pids:
         site.cluster.kill(pid, signal.SIGSTOP)

@@ -16,7 +16,7 @@ SETTINGS = {"AULARIO_NOW": "2026-08-24"}
 
 def open_small_term(site, term, tmp_path):
     """Open a term with the first rooms of two sample buildings, because axe is slow on a form with 440 rooms."""
-    rooms = [room for room in default_catalog().single if re.fullmatch("B0[12]-[CL]0.", room.id)]
+    rooms = [room for room in default_catalog().single_rooms if re.fullmatch("B0[12]-[CL]0.", room.id)]
     (tmp_path / "rooms.csv").write_text(catalog_text(rooms), encoding="utf-8")
     site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
 

@@ -12,8 +12,8 @@ from playwright.sync_api import Route, expect
 
 from es.codec import Batch
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from ops.lab.scratch_directory import free_base_port
-from ops.log.reader import committed, opened
+from ops.lab.scratch_directory import find_free_base_port
+from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
@@ -43,8 +43,8 @@ def room_counts(page: Client) -> tuple[int, ...]:
 def test_room_map_after_any_event_matches_a_replay(site, browse, visit, tmp_path):
     # LMDB lets a process open a file only once, and the server has this one open. The cluster is idle.
     shutil.copy(site.cluster.config.server("a").data / DATA_FILE, tmp_path)
-    with opened(tmp_path) as log:
-        batches = list(committed(log))
+    with open_log_readonly(tmp_path) as log:
+        batches = list(committed_batches(log))
     replayed = {}
     for batch, machine in zip(batches, replays(RoomsMachine(default_catalog()), batches), strict=True):
         term = machine.inventory.terms.get(TERM)
@@ -119,7 +119,7 @@ def test_live_update_does_not_cancel_a_form_that_is_being_submitted(site: Site, 
 
 def test_verification_badge_shows_the_range_of_altered_events(tmp_path: Path) -> None:
     """The log is rewritten for another program after the witness has stored a signed checkpoint."""
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     original, altered = (history_of(program) for program in ("Física", "Danza"))
     LmdbLog.open(tmp_path / "server-a").close()
     own_history(tmp_path, signed(tmp_path, original[0]))

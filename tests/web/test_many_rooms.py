@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.domain.catalog import parse_rooms
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.machine import RoomsMachine
@@ -51,7 +51,7 @@ class University:
 
 @pytest.fixture
 def university(tmp_path: Path) -> Iterator[University]:
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     university = University(tmp_path)
     yield university
     university.close()

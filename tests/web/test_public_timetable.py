@@ -13,18 +13,18 @@ import pytest
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
-from nodes.config.cluster import one_host
-from nodes.config.file import load, render
+from nodes.config.cluster import single_host_config
+from nodes.config.file import load, render_toml
 from nodes.config.web_proxy import WebConfig
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web import page_cache
 from ops.web.api import app as api_app
 from ops.web.authentication import UserSessions
 from ops.web.rooms import app as rooms_app
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.server import build
+from ops.web.server import build_asgi_app
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.api.page_routes import routes_of, urls_of
 from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, TERM, TODAY, Campus, on
@@ -44,11 +44,11 @@ class PublicSite:
     """The pages, called in this process by a visitor who has not signed in."""
 
     def __init__(self, campus, directory, *, is_public=True):
-        config = one_host(directory, cluster_id="campus", faculties=2)
+        config = single_host_config(directory, cluster_id="campus", faculties=2)
         config = replace(config, term=TERM, security="none", web=WebConfig(public_timetable=is_public))
         self.campus, self.follower, self.people = campus, LogFollower(config), UserSessions(config, directory)
-        self.parts = [app.part(config, directory, self.follower) for app in (rooms_app, api_app)]
-        self.app, _ = build(self.parts, self.people)
+        self.parts = [app.build_app(config, directory, self.follower) for app in (rooms_app, api_app)]
+        self.app, _ = build_asgi_app(self.parts, self.people)
 
     def send(self, url, method="GET", body="", **headers):
         for batch in self.campus.batches:
@@ -93,8 +93,8 @@ def campus_with(secret, seats):
     botany = request("botany", "Botany", title="Ferns")
     for number in range(seats):  # these change the numbers of the later requests
         request(f"denied-{number}", f"{secret} denied", title=f"{secret} denied", rooms=3)
-    chess = request("chess", "Chess", title="Openings", hours=hours_of(["MO 12:00-13:00"]))
-    drama = request("drama", "Drama", title="Ibsen", hours=hours_of(["MO 14:00-15:00"]))
+    chess = request("chess", "Chess", title="Openings", hours=parse_meeting_times(["MO 12:00-13:00"]))
+    drama = request("drama", "Drama", title="Ibsen", hours=parse_meeting_times(["MO 14:00-15:00"]))
     request("talk", "Talk", title="Open day", hours=(), dates=(("2027-03-16", 600, 660),))
     correct(changes=(PlacementChange(*botany, "A2", "A3"),), **on(DAY))
     correct(amendments=(Amendment(*chess, cancels=True),), **on(DAY))
@@ -102,7 +102,9 @@ def campus_with(secret, seats):
     correct(closes=("A2",), **on(DAY))
     if seats > 5:  # too many for any room
         correct(amendments=(Amendment(*algebra, seats=77),), allow_unplaced=True)
-    request("held", f"{secret} held", title=f"{secret} held", hours=hours_of(["MO 10:00-11:00"]), accept=False)
+    request(
+        "held", f"{secret} held", title=f"{secret} held", hours=parse_meeting_times(["MO 10:00-11:00"]), accept=False
+    )
     return campus
 
 
@@ -166,7 +168,7 @@ def test_pages_and_searches_do_not_depend_on_hidden_details(site, tmp_path):
 
 
 def test_page_is_the_same_for_a_user_who_has_signed_in(site, tmp_path):
-    cookie = f"aulario-http={site.people.sign_in(new_code(tmp_path))}"
+    cookie = f"aulario-http={site.people.sign_in(create_sign_in_code(tmp_path))}"
     assert "Dr Zebra" in site.send(f"/aulas?fecha={DAY}", cookie=cookie).text
     uncached = PublicSite(site.campus, tmp_path)
     assert site.send(f"/horario?fecha={DAY}", cookie=cookie) == uncached.send(f"/horario?fecha={DAY}")
@@ -216,7 +218,7 @@ def test_files_and_language_choice_are_under_the_same_path(site):
 
 def test_new_booking_appears_at_once(site):
     assert "Juggling" not in site.send(f"/horario?fecha={DAY}").text
-    site.campus.book("Juggling", hours=hours_of(["MO 16:00-17:00"]))
+    site.campus.book("Juggling", hours=parse_meeting_times(["MO 16:00-17:00"]))
     assert "Juggling" in site.send(f"/horario?fecha={DAY}").text
 
 
@@ -233,7 +235,7 @@ def test_setting_is_off_by_default_and_written_only_if_it_is_on(tmp_path):
     file = tmp_path / "aulario.toml"
     for web, is_public in (('hosts = ["rooms.example.edu"]', False), ("public_timetable = true", True)):
         file.write_text(f"[web]\n{web}\n")
-        file.write_text(render(load(file, {}, {}), tmp_path))
+        file.write_text(render_toml(load(file, {}, {}), tmp_path))
         assert load(file, {}, {}).web.public_timetable == ("public_timetable" in file.read_text()) == is_public
 
 

@@ -4,7 +4,7 @@ import re
 from html import unescape
 from urllib.parse import urlencode
 
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.rooms.actions.commands import CommandSender
 from tests.unit.rooms.decisions.test_dated_bookings import TERM, TODAY
 from tests.web.test_public_timetable import PublicSite, campus_with
@@ -20,7 +20,7 @@ def test_waiting_page_repeats_a_hold_instead_of_booking_the_rooms(tmp_path, monk
     for method in ("ask", "decide"):
         monkeypatch.setattr(CommandSender, method, no_reply)
     site = PublicSite(campus_with("Arts", 3), tmp_path)
-    cookie = f"aulario-http={site.people.sign_in(new_code(tmp_path))}"
+    cookie = f"aulario-http={site.people.sign_in(create_sign_in_code(tmp_path))}"
     fields = {"facultad": 1, "programa": "Algebra", "salones": 1, "periodo": TERM, "id": "slow"}
     reply = site.send("/pedir/antes", "POST", urlencode(fields), cookie=cookie)
 

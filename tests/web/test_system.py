@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import expect
 
-from ops.lab.report.resource_usage import children_of
+from ops.lab.report.resource_usage import child_pids
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.site import Site, Visitor
 
@@ -34,7 +34,7 @@ def test_page_shows_the_new_primary_and_one_copy_after_failover(site: Site, visi
 
 def followers(site: Site) -> list[int]:
     """Return the pids of the web server's log readers."""
-    return children_of(site.cluster.wait_alive(site.url)["pid"])
+    return child_pids(site.cluster.wait_alive(site.url)["pid"])
 
 
 def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: Visitor) -> None:

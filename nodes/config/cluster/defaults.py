@@ -45,11 +45,11 @@ class FacultyName(NamedTuple):
     programs: Programs
 
 
-def _tcp(port: int) -> str:
+def _tcp_endpoint(port: int) -> str:
     return f"tcp://{HOST}:{port}"
 
 
-def _http(port: int) -> str:
+def _http_endpoint(port: int) -> str:
     return f"http://{HOST}:{port}"
 
 
@@ -71,12 +71,12 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
         requests, heartbeats, batches, beacons, repair, http_port = range(first, first + 6)
     return ServerConfig(
         name=name,
-        requests=_tcp(requests),
-        heartbeats=_tcp(heartbeats),
-        batches=_tcp(batches),
-        beacons=_tcp(beacons),
-        repair=_tcp(repair),
-        http=_http(http_port),
+        requests=_tcp_endpoint(requests),
+        heartbeats=_tcp_endpoint(heartbeats),
+        batches=_tcp_endpoint(batches),
+        beacons=_tcp_endpoint(beacons),
+        repair=_tcp_endpoint(repair),
+        http=_http_endpoint(http_port),
         data=directory / f"server-{name}",
     )
 
@@ -84,7 +84,7 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
 def default_witness(directory: Path, base_port: int | None = None) -> WitnessConfig:
     """Return the default configuration of the witness on this host."""
     port, http_port = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
-    return WitnessConfig(_tcp(port), _http(http_port), directory / "witness")
+    return WitnessConfig(_tcp_endpoint(port), _http_endpoint(http_port), directory / "witness")
 
 
 def default_faculty(
@@ -129,17 +129,19 @@ def _default_endpoints(faculty_id: int, base_port: int | None) -> tuple[str, str
     if base_port is None:
         if faculty_id > FACULTIES_MAX:
             raise ConfigError("faculties", f"ids over {FACULTIES_MAX} have no default ports")
-        return _tcp(6000 + faculty_id - 1), _http(9700 + faculty_id - 1)
+        return _tcp_endpoint(6000 + faculty_id - 1), _http_endpoint(9700 + faculty_id - 1)
     if faculty_id > FACULTIES_WITH_BASE_MAX:
         raise ConfigError(
             "faculties",
             f"faculty {faculty_id} does not fit the {BASE_PORTS} ports from {base_port}: ids go up to "
             f"{FACULTIES_WITH_BASE_MAX}, because each faculty needs one port for its programs and one for HTTP",
         )
-    return _tcp(base_port + 100 + faculty_id), _http(base_port + _FACULTY_HTTP_OFFSETS[faculty_id - 1])
+    return _tcp_endpoint(base_port + 100 + faculty_id), _http_endpoint(
+        base_port + _FACULTY_HTTP_OFFSETS[faculty_id - 1]
+    )
 
 
-def one_host(
+def single_host_config(
     directory: Path,
     *,
     cluster_id: str,

@@ -99,7 +99,7 @@ class TimingConfig:
             if not 1 <= value <= MILLISECONDS_MAX:
                 raise ConfigError(f"timing.{item.name}", f"must be between 1 and {MILLISECONDS_MAX}, not {value}")
         for order in TIMING_ORDERS:
-            self._check(order)
+            self._check_order(order)
         silence_ms = self.hb_interval_ms * self.hb_liveness
         if silence_ms > self.grace_ms:
             raise ConfigError(
@@ -109,7 +109,7 @@ class TimingConfig:
                 ("timing.hb_interval_ms", "timing.grace_ms"),
             )
 
-    def _check(self, order: IntervalConstraint) -> None:
+    def _check_order(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)
         if not order.holds(lesser_ms, greater_ms):
@@ -241,7 +241,7 @@ class ClusterConfig:
     parts        auxiliary services of that application
     engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
     dates        the dates that terms get when they are opened, by term
-    logged       not part of the file; empty until `adopt` is called
+    logged       not part of the file; empty until `set_logged_settings` is called
     """
 
     cluster_id: str
@@ -287,9 +287,9 @@ class ClusterConfig:
             names = ", ".join(server.name for server in self.servers)
             raise ConfigError("preferred", f"{self.preferred!r} is not a server of this cluster ({names})")
         if self.security == NONE:
-            self._refuse_exposure()
+            self._require_loopback()
 
-    def _refuse_exposure(self) -> None:
+    def _require_loopback(self) -> None:
         """Raise ConfigError for endpoints that are not on loopback: with security off, any host could use them."""
         for key, address in self.endpoints():
             if not key.endswith(".http") and not _is_loopback(address):
@@ -307,7 +307,7 @@ class ClusterConfig:
         names = ", ".join(server.name for server in self.servers)
         raise ConfigError("servers", f"there is no server {name!r} (known: {names})")
 
-    def rank(self, server: ServerConfig) -> int:
+    def primary_rank(self, server: ServerConfig) -> int:
         """Return a server's priority for becoming primary. Lower ranks go first, and the preferred server has 0."""
         other_names = [other.name for other in self.servers if other.name != self.preferred]
         return [self.preferred, *other_names].index(server.name)
@@ -334,11 +334,11 @@ class ClusterConfig:
         """The term for requests that name none: the one that an operator chose, or else `term`."""
         return self.logged.term or self.term
 
-    def adopt(self, settings: LoggedSettings) -> None:
+    def set_logged_settings(self, settings: LoggedSettings) -> None:
         """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""
         object.__setattr__(self, "logged", settings)
 
-    def part(self, name: str) -> ServiceConfig:
+    def service_config(self, name: str) -> ServiceConfig:
         """Return the auxiliary service with this name. Raises ConfigError if there is none."""
         for part in self.parts:
             if part.name == name:

@@ -7,7 +7,7 @@ from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from nodes.imports.files.tables import WESTERN, decoded_as_western
+from nodes.imports.files.tables import WESTERN, decode_windows_1252
 
 _BOM: Final = "\ufeff"
 _ENCODINGS: Final = {BOM_UTF8: "utf-8", BOM_UTF16_LE: "utf-16-le", BOM_UTF16_BE: "utf-16-be"}
@@ -23,7 +23,7 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
     encoding = _encoding_of(data)
     text = data.decode(encoding)
     parts, line = [_BOM] if text.startswith(_BOM) else [], 1
-    for fields, end in _records(text.removeprefix(_BOM), separator):
+    for fields, end in _raw_records(text.removeprefix(_BOM), separator):
         lines = 1 + len(_LINE_END.findall("".join(fields)))
         for column, value in cells.get(line, {}).items():
             fields += [""] * (column + 1 - len(fields))
@@ -33,7 +33,7 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
     edited = "".join(parts)
     try:
         encoded_bytes = edited.encode(encoding)
-        if encoding != WESTERN or decoded_as_western(encoded_bytes) is not None:
+        if encoding != WESTERN or decode_windows_1252(encoded_bytes) is not None:
             return encoded_bytes, True
     except UnicodeEncodeError:
         pass
@@ -50,7 +50,7 @@ def _encoding_of(data: bytes) -> str:
         return WESTERN
 
 
-def _records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:
+def _raw_records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:
     """Yield the fields of each record as they are written, including quotes, and its line ending."""
     pattern = re.compile(rf'((?:"[^"]*(?:""[^"]*)*"?)?[^{separator}\r\n]*)({separator}|\r\n|\r|\n|\Z)')
     fields = []

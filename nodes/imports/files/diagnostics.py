@@ -219,7 +219,7 @@ class Diagnostics:
     """Collect import diagnostics, merging identical ones for different lines."""
 
     def __init__(self, diagnostics: Iterable[Diagnostic] = ()) -> None:
-        self._lines: dict[tuple[str, tuple[str, ...], str | None], list[int]] = {}
+        self._lines_by_message: dict[tuple[str, tuple[str, ...], str | None], list[int]] = {}
         self.extend(diagnostics)
 
     def add(self, code: str, *message_args: str, rows: Sequence[RowLocation] = ()) -> None:
@@ -230,13 +230,13 @@ class Diagnostics:
 
     def extend(self, diagnostics: Iterable[Diagnostic]) -> None:
         for code, message_args, lines, sheet in diagnostics:
-            self._lines.setdefault((code, message_args, sheet), []).extend(lines)
+            self._lines_by_message.setdefault((code, message_args, sheet), []).extend(lines)
 
     def all(self) -> Sequence[Diagnostic]:
         """Return all diagnostics in the order in which they were first added."""
         return [
             Diagnostic(code, message_args, tuple(lines), sheet)
-            for (code, message_args, sheet), lines in self._lines.items()
+            for (code, message_args, sheet), lines in self._lines_by_message.items()
         ]
 
 

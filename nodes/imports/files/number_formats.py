@@ -45,22 +45,22 @@ def parse_format(code: str) -> NumberFormat | None:
     return NumberFormat(tuple(parts[0]), tuple(parts[1]) if len(parts) > 1 else ())
 
 
-def general(value: float) -> str:
+def format_general(value: float) -> str:
     """Format a number without a number format. Spreadsheets show 15 digits, which hides rounding errors."""
     return str(int(value)) if value == int(value) else f"{value:.15g}"
 
 
-def displayed(value: float, number_format: NumberFormat | str | None) -> str:
+def format_as_displayed(value: float, number_format: NumberFormat | str | None) -> str:
     """Return the text that a cell displays, given its format or the localized text that an ODS file stores."""
-    general_text = general(value)
+    general_text = format_general(value)
     if isinstance(number_format, NumberFormat):
-        return _apply(number_format, Decimal(general_text))
+        return _apply_format(number_format, Decimal(general_text))
     if not number_format or re.sub(r"[\s.,']", "", number_format) == general_text.replace(".", ""):
         return general_text
     return number_format.replace(",", ".") if _DECIMAL_COMMA.fullmatch(number_format) else number_format
 
 
-def _apply(number_format: NumberFormat, value: Decimal) -> str:
+def _apply_format(number_format: NumberFormat, value: Decimal) -> str:
     places = [token for token in number_format.fraction if token in _PLACEHOLDERS]
     rounded = abs(value).quantize(Decimal(1).scaleb(-len(places)), context=_ROUNDING)
     integer_part, _, decimals = f"{rounded:f}".partition(".")

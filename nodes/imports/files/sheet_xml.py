@@ -70,7 +70,7 @@ def _ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
                 yield element.get(f"{_TABLE}name", ""), details
                 details, row = SheetDetails(), 0
             elif element.tag == f"{_TABLE}table-row":
-                rows = range(row, row + _count(element, "number-rows-repeated"))
+                rows = range(row, row + _count_attribute(element, "number-rows-repeated"))
                 _read_ods_row(element, rows[:_REPEATS_MAX], details)
                 row = rows.stop
                 element.clear()
@@ -81,9 +81,9 @@ def _read_ods_row(element: Element, rows: range, details: SheetDetails) -> None:
         details.hidden.update(rows)
     columns = range(0)
     for cell in element:
-        columns = range(columns.stop, columns.stop + _count(cell, "number-columns-repeated"))
+        columns = range(columns.stop, columns.stop + _count_attribute(cell, "number-columns-repeated"))
         places = ((row, column) for row in rows for column in columns[:_REPEATS_MAX])
-        if (span := _count(cell, "number-rows-spanned")) > 1:
+        if (span := _count_attribute(cell, "number-rows-spanned")) > 1:
             details.merged.append(((rows.start, columns.start), (rows.start + span - 1, columns.start)))
         value_type = cell.get(f"{_OFFICE}value-type")
         if cell.get(f"{_CALC}value-type") == "error":
@@ -98,7 +98,7 @@ def _ods_text(cell: Element) -> str:
     return "".join(text for child in cell if child.tag.endswith("}p") for text in child.itertext()).strip()
 
 
-def _count(element: Element, name: str) -> int:
+def _count_attribute(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
 
 

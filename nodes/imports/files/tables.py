@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import IO, Final, NamedTuple
 
 from es.name_validation import without_invisible
-from nodes.config.text_encoding import decoded, line_of
+from nodes.config.text_encoding import decode_text, error_line_number
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.workbook import NUMBER, ROWS_MAX, TABLE_ROWS_MAX, SheetRow, read_sheets
 
@@ -66,7 +66,7 @@ _SPREADSHEET_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 """The magic bytes of XLSX, XLSB and ODS files (ZIP) and of XLS files (OLE)."""
 
 
-def decoded_as_western(data: bytes) -> str | None:
+def decode_windows_1252(data: bytes) -> str | None:
     """Decode `data` as Windows-1252, or return None if another code page is more likely.
 
     For example, bytes that decode to `£ódŸ` were written as `Łódź`.
@@ -167,7 +167,7 @@ def read_source(data: bytes, *, verbatim: bool = False, text_rows_max: int = TAB
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
         raise InvalidImportFile(Diagnostic("empty"))
     if data.startswith(_SPREADSHEET_MAGIC):
-        convert = _stored_table if verbatim else _displayed_table
+        convert = _table_of_stored_values if verbatim else _table_as_displayed
         sheets = [convert(rows, name) for name, rows in read_sheets(data) if rows]
         if not sheets:
             raise InvalidImportFile(Diagnostic("empty"))
@@ -178,7 +178,7 @@ def read_source(data: bytes, *, verbatim: bool = False, text_rows_max: int = TAB
     if text.lstrip()[:15].upper() == "BEGIN:VCALENDAR":
         raise InvalidImportFile(Diagnostic("calendar"))
     clean = without_invisible if verbatim else _unescape
-    tables = [_split(text, separator, clean, text_rows_max) for separator in SEPARATORS]
+    tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
     return DecodedFile(tables, first_non_utf8_line)
@@ -191,9 +191,9 @@ def _decode(data: bytes) -> tuple[str, int | None]:
     garbled.
     """
     try:
-        return decoded(data), None
+        return decode_text(data), None
     except UnicodeDecodeError as error:
-        line, text = line_of(error), decoded_as_western(data)
+        line, text = error_line_number(error), decode_windows_1252(data)
     if text is None:
         raise InvalidImportFile(Diagnostic("code_page", (), (line,)))
     return text, line
@@ -205,7 +205,7 @@ def iter_lines(text: str) -> Iterator[str]:
         yield match[0]
 
 
-def _split(text: str, separator: str, clean: Callable[[str], str], rows_max: int) -> Table:
+def _parse_delimited(text: str, separator: str, clean: Callable[[str], str], rows_max: int) -> Table:
     if separator not in text:
         return Table((), 0)
     reader = csv.reader(iter_lines(text), delimiter=separator)
@@ -233,7 +233,7 @@ def _unescape(cell: str) -> str:
     return without_invisible(cell)
 
 
-def _stored_table(rows: Sequence[SheetRow], sheet: str) -> Table:
+def _table_of_stored_values(rows: Sequence[SheetRow], sheet: str) -> Table:
     table_rows = []
     for line, cells, *_ in rows:
         texts = [cell if isinstance(cell, str) else "" if cell[1] == "error" else cell[0] for cell in cells]
@@ -243,7 +243,7 @@ def _stored_table(rows: Sequence[SheetRow], sheet: str) -> Table:
     return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
 
 
-def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
+def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
     table_rows = []
     for line, cells, is_hidden, merged_columns in rows:
         tagged = [(column, cell) for column, cell in enumerate(cells) if not isinstance(cell, str)]

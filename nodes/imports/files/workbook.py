@@ -17,7 +17,7 @@ from zipfile import ZipFile, is_zipfile
 import msgpack
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.number_formats import NumberFormat, displayed, general
+from nodes.imports.files.number_formats import NumberFormat, format_as_displayed, format_general
 from nodes.imports.files.sheet_xml import SheetDetails, read_details
 from nodes.imports.files.xlsx_truncation import truncate_sheets
 
@@ -72,7 +72,7 @@ def read_sheets(data: bytes) -> list[Sheet]:
     return [Sheet(*sheet) for sheet in msgpack.unpackb(child.stdout)]
 
 
-def _sheets(data: bytes) -> list[Sheet]:
+def _visible_sheets(data: bytes) -> list[Sheet]:
     """Return the visible sheets. Of a very long XLSX sheet, load only enough rows to refuse it."""
     # The margin is for empty rows, which do not count towards the limit.
     if truncated := truncate_sheets(data, 2 * TABLE_ROWS_MAX):
@@ -92,19 +92,21 @@ def _load_sheets(data: bytes) -> list[Sheet]:
     workbook = CalamineWorkbook.from_filelike(file)
     details = read_details(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(sheet.name, _rows(workbook.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails())))
+        Sheet(
+            sheet.name, _nonempty_rows(workbook.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails()))
+        )
         for sheet in workbook.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
 
 
-def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
+def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
     """Return a sheet's non-empty rows, repeating the text of a vertically merged cell in each row that it spans.
 
     A sheet that is too long is cut off, but remains long enough to be refused.
     """
     rows = [
-        [value if type(value) is str else _cell(value, details.formats.get((row, column)))
+        [value if type(value) is str else _convert_cell(value, details.formats.get((row, column)))
          for column, value in enumerate(values)]
         for row, values in enumerate(sheet.to_python(skip_empty_area=False))
     ]  # fmt: skip
@@ -125,11 +127,11 @@ def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
     return [(row + 1, rows[row], row in details.hidden, merged_columns.get(row, [])) for row in row_indexes]
 
 
-def _cell(value: object, number_format: NumberFormat | str | None) -> str | list[str]:
+def _convert_cell(value: object, number_format: NumberFormat | str | None) -> str | list[str]:
     if isinstance(value, bool):
         return "1" if value else "0"
     if isinstance(value, int | float):
-        text, displayed_text = general(value), displayed(value, number_format)
+        text, displayed_text = format_general(value), format_as_displayed(value, number_format)
         return text if text == displayed_text and "." not in text else [text, NUMBER, displayed_text]
     if isinstance(value, date):
         if str(value).removesuffix(" 00:00:00") not in _DAY_ONE:
@@ -150,7 +152,7 @@ def _main() -> int:
     from python_calamine import CalamineError
 
     try:
-        sys.stdout.buffer.write(msgpack.packb(_sheets(sys.stdin.buffer.read())))
+        sys.stdout.buffer.write(msgpack.packb(_visible_sheets(sys.stdin.buffer.read())))
     except CalamineError as error:
         sys.stdout.write(" ".join(str(error).split()))
         return _UNREADABLE

@@ -80,7 +80,7 @@ def _edit_sheet(xml: str, cells: SheetCells) -> str:
         return f"<{prefix}row{_SPANS.sub('', attributes)}>{content}</{prefix}row>"
 
     first, last = min(cells), max(column for row in cells.values() for column in row)
-    xml = _DIMENSION.sub(lambda old: old[1] + _letters(max(last, column_index(old[2]))), xml, count=1)
+    xml = _DIMENSION.sub(lambda old: old[1] + _column_letters(max(last, column_index(old[2]))), xml, count=1)
     return _ROW.sub(edit, _with_widths(_with_wider_filter(xml, cells), cells))
 
 
@@ -88,13 +88,13 @@ def _with_wider_filter(xml: str, cells: SheetCells) -> str:
     """Extend a filter or table that ends just before the new titles. Sorting it would otherwise leave them behind."""
     header = min(cells)
 
-    def extend(old: re.Match[str]) -> str:
+    def widen_range(old: re.Match[str]) -> str:
         last = column_index(old[3])
         while int(old[2]) == header and last + 1 in cells[header]:
             last += 1
-        return old[1] + _letters(last)
+        return old[1] + _column_letters(last)
 
-    return _FILTER_RANGE.sub(extend, xml)
+    return _FILTER_RANGE.sub(widen_range, xml)
 
 
 def _table_files(archive: ZipFile, sheet: str) -> Iterator[str]:
@@ -133,7 +133,10 @@ def _edit_row(content: str, prefix: str, number: int, texts: Mapping[int, str], 
             styles[column] = "".join(_STYLE.findall(attributes))
     for column, text in sorted(texts.items()):
         style = styles.setdefault(column, styles.get(column - 1, "") if is_first else "")
-        start, value = f'<{prefix}c r="{_letters(column)}{number}"{style}', f"<{prefix}t>{escape(text)}</{prefix}t>"
+        start, value = (
+            f'<{prefix}c r="{_column_letters(column)}{number}"{style}',
+            f"<{prefix}t>{escape(text)}</{prefix}t>",
+        )
         inline = f'{start} t="inlineStr"><{prefix}is>{value}</{prefix}is></{prefix}c>'
         elements[column] = inline if text else f"{start}/>"
     return "".join(elements[column] for column in sorted(elements)) + content[end:]
@@ -158,7 +161,7 @@ def _with_widths(xml: str, cells: SheetCells) -> str:
     return xml[: data.start()] + added_xml + xml[data.start() :]
 
 
-def _letters(column: int) -> str:
+def _column_letters(column: int) -> str:
     return Row(0, ()).address(column)[:-1]
 
 

@@ -17,7 +17,7 @@ from typing import Final, NoReturn
 from es.codec import HASH_BYTES
 from es.log.snapshot import Projection, encode_state
 from es.process_priority import use_idle_priority
-from nodes.process.forked_child import detach_from
+from nodes.process.forked_child import detach_from_parent
 
 EXIT_WITHIN_S: Final = 0.5
 
@@ -48,25 +48,25 @@ class DigestProcess:
         self.seq = state.seq
         self._awaits_confirmation = on_confirmed is not None
         self._exit_status: int | None = None
-        self._shared = mmap.mmap(-1, _SHARED_BYTES)  # unlike a pipe, this works when no descriptor is free
+        self._shared_memory = mmap.mmap(-1, _SHARED_BYTES)  # unlike a pipe, this works when no descriptor is free
         server_pid = os.getpid()
         self.pid = os.fork()
         if self.pid == 0:
-            _run_child(state, self._shared, server_pid, on_confirmed)
+            _run_child(state, self._shared_memory, server_pid, on_confirmed)
 
     def poll(self) -> bytes | None:
         """Return the digest, or None while the child is computing it. Raises DigestFailed."""
         has_exited = self.exit_status() is not None
         # A child that only hashes is reaped here. One that continues is reaped by whoever gave it more work.
-        if self._shared[_IS_HASHED] and (has_exited or self._awaits_confirmation):
-            return self._shared[_DIGEST]
+        if self._shared_memory[_IS_HASHED] and (has_exited or self._awaits_confirmation):
+            return self._shared_memory[_DIGEST]
         if has_exited:
             raise DigestFailed(self.failure())
         return None
 
     def confirm(self) -> None:
         """Tell the child that its state is committed and that a peer has computed the same digest."""
-        self._shared[_IS_CONFIRMED] = 1
+        self._shared_memory[_IS_CONFIRMED] = 1
 
     def exit_status(self) -> int | None:
         """Return the child's exit status, the negated number of the signal that killed it, or None if it is running."""
@@ -80,7 +80,7 @@ class DigestProcess:
         """Return the reason why the child has exited with an error."""
         status = self._exit_status or 0
         if status == _RAISED:
-            return self._shared[_DIGEST.stop :].rstrip(b"\0").decode(errors="replace")
+            return self._shared_memory[_DIGEST.stop :].rstrip(b"\0").decode(errors="replace")
         ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
         return f"the hashing process {ending}"
 
@@ -105,7 +105,7 @@ def _run_child(
 ) -> NoReturn:
     status = 1
     try:
-        detach_from(server_pid)
+        detach_from_parent(server_pid)
         use_idle_priority()  # only now, because the child may then wait a long time for a processor
         encoded_state = encode_state(state)
         shared[_DIGEST] = sha256(encoded_state).digest()

@@ -56,7 +56,7 @@ class DigestManager:
 
     def __init__(self, node: DataNode, servers: Sequence[str], fork: Fork | None = None) -> None:
         self._node = node
-        self._fork: Fork = fork or (lambda state, *_: DigestProcess(state))
+        self._fork_hasher: Fork = fork or (lambda state, *_: DigestProcess(state))
         self._peers = [name for name in servers if name != node.me.node]
         self.comparer = DigestComparer(node.me.node, servers)
         self.ignored: Counter[str] = Counter()
@@ -69,16 +69,16 @@ class DigestManager:
         self._latest_digest: StateDigest | None = None
         self._resend_us = 0
         self._logged_failure: str | None = None
-        self._logged_differing: list[str] = []
+        self._logged_differing_peers: list[str] = []
         self._logged_outliers: list[str] = []
         with suppress(SnapshotUnusable):
-            self._layout = node.fold.layout
+            self._state_layout = node.fold.layout
             if all(hasattr(machine, "to_plain") for machine in node.fold.machines.values()):
                 node.on_digest_point = self._start
 
     def on_turn(self, now: ClockReading) -> list[SendMessage]:
         """Collect a finished state hash, publish it once its events have committed, and return messages to send."""
-        self._reap()
+        self._collect_finished_job()
         digest = self._uncommitted_digest
         if digest is not None and digest.seq <= self._node.commit_seq:
             self._uncommitted_digest = None
@@ -112,7 +112,7 @@ class DigestManager:
 
     def _start(self, batch_hash: bytes, log_time_us: int) -> None:
         """Fork a child to hash the current state, unless that state is already hashed or a child is still running."""
-        self._reap()
+        self._collect_finished_job()
         state, job = self._node.fold, self._job
         if job is not None:
             if log_time_us // RESTART_US == job.log_time_us // RESTART_US or self._killed_process is not None:
@@ -123,12 +123,12 @@ class DigestManager:
         if self._latest_digest is not None and state.seq <= self._latest_digest.seq:
             return
         try:
-            process = self._fork(state, batch_hash, self._node.chain.recent)
+            process = self._fork_hasher(state, batch_hash, self._node.chain.recent)
             self._job = _DigestJob(process, state.seq, batch_hash, log_time_us)
         except OSError as error:
             self._log_failure(state.seq, f"could not start a process: {error}")
 
-    def _reap(self) -> None:
+    def _collect_finished_job(self) -> None:
         if self._killed_process is not None:
             try:
                 if self._killed_process.poll() is not None:
@@ -148,7 +148,7 @@ class DigestManager:
             self._job = self._logged_failure = None
             self._finished_job = job
             self._uncommitted_digest = StateDigest(
-                node.cluster_id, node.me.node, job.seq, job.hash, self._layout, digest
+                node.cluster_id, node.me.node, job.seq, job.hash, self._state_layout, digest
             )
 
     def _confirm_agreed_digest(self) -> None:
@@ -185,9 +185,9 @@ class DigestManager:
             ],
             "outliers": outliers,
         }
-        if (differing, outliers) == (self._logged_differing, self._logged_outliers):
+        if (differing, outliers) == (self._logged_differing_peers, self._logged_outliers):
             return
-        self._logged_differing, self._logged_outliers = differing, outliers
+        self._logged_differing_peers, self._logged_outliers = differing, outliers
         if not differing:
             logger().info(MISMATCH_RESOLVED, seq=own_digest.seq)
         for peer in differing:

@@ -42,12 +42,12 @@ def history_path(data: Path) -> Path:
     return data / HISTORY_FILE
 
 
-def head_path(data: Path, node: str) -> Path:
+def newest_checkpoints_path(data: Path, node: str) -> Path:
     """Return the path of the file with the newest checkpoints of `node` in the data directory `data`."""
     return data / HEADS_DIRECTORY / node
 
 
-def record(signed_checkpoint: SignedCheckpoint) -> bytes:
+def encode_record(signed_checkpoint: SignedCheckpoint) -> bytes:
     """Encode a checkpoint as a length-prefixed record."""
     encoded_bytes = encode(signed_checkpoint)
     return len(encoded_bytes).to_bytes(_LENGTH_BYTES, "big") + encoded_bytes
@@ -110,7 +110,7 @@ def replace(path: Path, checkpoints: Iterable[SignedCheckpoint], *, durable: boo
     partial = path.with_name(f".{path.name}.new")  # node names never start with a dot
     fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     try:
-        _write(fd, b"".join(map(record, checkpoints)))
+        _write(fd, b"".join(map(encode_record, checkpoints)))
         if durable:
             os.fsync(fd)
     finally:
@@ -118,7 +118,7 @@ def replace(path: Path, checkpoints: Iterable[SignedCheckpoint], *, durable: boo
     partial.replace(path)
 
 
-def cut(path: Path, length: int) -> None:
+def truncate_file(path: Path, length: int) -> None:
     """Truncate a checkpoint file to its valid part. Records appended after invalid data would never be read."""
     os.truncate(path, length)
 

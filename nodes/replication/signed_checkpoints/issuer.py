@@ -32,7 +32,12 @@ from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger
 from nodes.replication.datadir import REBUILD_CONDITION
 from nodes.replication.signed_checkpoints import files as checkpoint_files
-from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path
+from nodes.replication.signed_checkpoints.files import (
+    HEADS_BYTES_MAX,
+    HISTORY_BYTES_MAX,
+    history_path,
+    newest_checkpoints_path,
+)
 from nodes.replication.signed_checkpoints.peer_store import UNSIGNED, PeerCheckpointStore
 from nodes.replication.signed_checkpoints.schedule import CheckpointSchedule
 from nodes.replication.signed_checkpoints.writer import CheckpointWriter
@@ -53,41 +58,48 @@ class CheckpointIssuer:
 
     def __init__(self, config: ClusterConfig, own_server: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
         self._name = own_server.name
-        self._data = own_server.data
+        self._data_directory = own_server.data
         self._log = log
         self._keys = keys
         other_servers = [server.name for server in config.servers if server.name != own_server.name]
         self._peers = (*other_servers, WITNESS)
         self._resend_us = 0
         self._is_contradicted = False
-        last_permanent, self._newest = self._load_own()
-        self._schedule = CheckpointSchedule(_head(self._newest), _head(last_permanent))
+        last_permanent, self._newest_checkpoint = self._load_own_checkpoints()
+        self._schedule = CheckpointSchedule(_log_head_of(self._newest_checkpoint), _log_head_of(last_permanent))
         if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
-            self._schedule.committed(head_of(committed), now_us=0)
+            self._schedule.on_commit(head_of(committed), now_us=0)
         self._writer = CheckpointWriter(own_server.data)
         self.keeper = PeerCheckpointStore(
-            own_server.data, config.cluster_id, other_servers, self._keys, self._writer.keep, self._is_plausible
+            own_server.data,
+            config.cluster_id,
+            other_servers,
+            self._keys,
+            self._writer.replace_newest,
+            self._is_plausible,
         )
 
     @property
     def signed_seq(self) -> int:
         """The last event covered by a signature of this server; 0 if there is none."""
-        return _head(self._newest).seq
+        return _log_head_of(self._newest_checkpoint).seq
 
     def on_committed(self, batches: Sequence[Batch], now: ClockReading) -> None:
         """Record that these batches have committed."""
-        self._schedule.committed(head_of(batches[-1]), now.boot_us)
+        self._schedule.on_commit(head_of(batches[-1]), now.boot_us)
 
     def on_turn(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign a checkpoint if one is due, and return the messages to send, including periodic repeats."""
-        messages = self._sign(now.boot_us, durable_seq)
+        messages = self._sign_if_due(now.boot_us, durable_seq)
         if now.boot_us >= self._resend_us:
             self._resend_us = now.boot_us + SAY_US
             if self._keys.refresh():
-                self._schedule.begin_again(now.boot_us)
-            messages = messages or self._announcements()
+                self._schedule.mark_all_unsigned(now.boot_us)
+            messages = messages or self._messages_to_peers()
             messages += [
-                SendMessage(node, _message(candidate)) for node in self._peers for candidate in self.keeper.kept(node)
+                SendMessage(node, _checkpoint_message(candidate))
+                for node in self._peers
+                for candidate in self.keeper.checkpoints_of(node)
             ]
         return messages
 
@@ -100,48 +112,48 @@ class CheckpointIssuer:
         if signed_checkpoint is None:
             return []
         if signed_checkpoint.checkpoint.node == self._name:
-            self._check(signed_checkpoint)
+            self._check_against_log(signed_checkpoint)
             return []
-        newer_checkpoint = self.keeper.take(signed_checkpoint)
+        newer_checkpoint = self.keeper.store_if_newer(signed_checkpoint)
         return (
             []
             if newer_checkpoint is None
-            else [SendMessage(newer_checkpoint.checkpoint.node, _message(newer_checkpoint))]
+            else [SendMessage(newer_checkpoint.checkpoint.node, _checkpoint_message(newer_checkpoint))]
         )
 
-    def last(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
+    def sign_final_checkpoint(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign a checkpoint of the last committed event now, and return the messages to send. Call this at shutdown."""
-        return self._sign(now.boot_us, durable_seq, last=True)
+        return self._sign_if_due(now.boot_us, durable_seq, last=True)
 
     def close(self) -> None:
         """Write pending checkpoints."""
         self._writer.close()
 
-    def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[SendMessage]:
+    def _sign_if_due(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[SendMessage]:
         seed = self._keys.seed
         if (
             seed is None
             or self._is_contradicted
-            or (due_checkpoint := self._schedule.due(durable_seq, now_us, last=last)) is None
+            or (due_checkpoint := self._schedule.take_due_checkpoint(durable_seq, now_us, last=last)) is None
         ):
             return []
-        self._newest = sign(seed, checkpoint_at(self._log.identity, due_checkpoint.head))
-        self._writer.keep(self._name, [self._newest])
+        self._newest_checkpoint = sign(seed, checkpoint_at(self._log.identity, due_checkpoint.head))
+        self._writer.replace_newest(self._name, [self._newest_checkpoint])
         if due_checkpoint.lasting:
-            self._writer.append(self._newest)
-        return self._announcements()
+            self._writer.append(self._newest_checkpoint)
+        return self._messages_to_peers()
 
-    def _announcements(self) -> list[SendMessage]:
-        newest = self._newest
-        return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._peers]
+    def _messages_to_peers(self) -> list[SendMessage]:
+        newest = self._newest_checkpoint
+        return [] if newest is None else [SendMessage(node, _checkpoint_message(newest)) for node in self._peers]
 
-    def _check(self, signed_checkpoint: SignedCheckpoint) -> None:
-        if signed_checkpoint == self._newest:
+    def _check_against_log(self, signed_checkpoint: SignedCheckpoint) -> None:
+        if signed_checkpoint == self._newest_checkpoint:
             return
         problem = find_contradiction(self._log, signed_checkpoint.checkpoint)
         if problem is None:
             return
-        if not is_signed_by(signed_checkpoint, self._keys.of(self._name)):
+        if not is_signed_by(signed_checkpoint, self._keys.public_keys_of(self._name)):
             self.keeper.ignored[UNSIGNED] += 1
             return
         self._is_contradicted = True
@@ -149,8 +161,8 @@ class CheckpointIssuer:
 
     def _contradiction_message(self, problem: str, location: str) -> str:
         return (
-            f"the log in {self._data} contradicts this server's checkpoints: {problem} (a checkpoint {location}); "
-            f"{how_to_refill(self._name, self._data)}"
+            f"the log in {self._data_directory} contradicts this server's checkpoints: {problem} (a checkpoint {location}); "
+            f"{rollback_recovery_advice(self._name, self._data_directory)}"
         )
 
     def _is_plausible(self, checkpoint: Checkpoint) -> bool:
@@ -163,34 +175,37 @@ class CheckpointIssuer:
 
     # -- checkpoints from earlier runs
 
-    def _load_own(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
+    def _load_own_checkpoints(self) -> tuple[SignedCheckpoint | None, SignedCheckpoint | None]:
         """Load this server's checkpoints from disk: the last one in its history file, and the newest overall.
 
         Raises LogContradicted if the log does not match them.
         """
-        last_permanent = self._last_own(self._history())
-        newest = max((self._last_own(self._heads()), last_permanent), key=lambda candidate: _head(candidate).seq)
+        last_permanent = self._last_valid_checkpoint(self._read_history_file())
+        newest = max(
+            (self._last_valid_checkpoint(self._read_newest_file()), last_permanent),
+            key=lambda candidate: _log_head_of(candidate).seq,
+        )
         for candidate in (last_permanent, newest):
             if candidate is not None and (problem := find_contradiction(self._log, candidate.checkpoint)):
                 raise LogContradicted(self._contradiction_message(problem, "of its own"))
         return last_permanent, newest
 
-    def _history(self) -> Sequence[SignedCheckpoint]:
-        path = history_path(self._data)
+    def _read_history_file(self) -> Sequence[SignedCheckpoint]:
+        path = history_path(self._data_directory)
         try:
             records = checkpoint_files.read(path, HISTORY_BYTES_MAX)
             if records is None:
                 checkpoint_files.create(path)
             elif records.torn is not None:
                 logger().warning("truncating an invalid record at the end of the checkpoint history", path=str(path))
-                checkpoint_files.cut(path, records.torn)
+                checkpoint_files.truncate_file(path, records.torn)
         except OSError as error:
             logger().warning("could not open the checkpoint history", path=str(path), why=error.strerror)
             return ()
         return () if records is None else records.signed
 
-    def _heads(self) -> Sequence[SignedCheckpoint]:
-        path = head_path(self._data, self._name)
+    def _read_newest_file(self) -> Sequence[SignedCheckpoint]:
+        path = newest_checkpoints_path(self._data_directory, self._name)
         try:
             records = checkpoint_files.read(path, HEADS_BYTES_MAX)
         except OSError as error:
@@ -198,9 +213,9 @@ class CheckpointIssuer:
             return ()
         return () if records is None else records.signed
 
-    def _last_own(self, checkpoints: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
+    def _last_valid_checkpoint(self, checkpoints: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
         """Return the last checkpoint that was signed for this data directory with a key that is still allowed."""
-        identity, keys = self._log.identity, self._keys.of(self._name)
+        identity, keys = self._log.identity, self._keys.public_keys_of(self._name)
         for candidate in reversed(checkpoints):
             checkpoint = candidate.checkpoint
             owner = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)
@@ -209,7 +224,7 @@ class CheckpointIssuer:
         return None
 
 
-def how_to_refill(server: str, data: Path) -> str:
+def rollback_recovery_advice(server: str, data: Path) -> str:
     """Return instructions for recovering a server whose log was rolled back."""
     location = f"--dir {quote(str(data.parent))}"
     return (
@@ -218,11 +233,11 @@ def how_to_refill(server: str, data: Path) -> str:
     )
 
 
-def _message(signed_checkpoint: SignedCheckpoint) -> Checkpointed:
+def _checkpoint_message(signed_checkpoint: SignedCheckpoint) -> Checkpointed:
     return Checkpointed(signed_checkpoint.checkpoint.cluster_id, encode(signed_checkpoint))
 
 
-def _head(signed_checkpoint: SignedCheckpoint | None) -> LogHead:
+def _log_head_of(signed_checkpoint: SignedCheckpoint | None) -> LogHead:
     if signed_checkpoint is None:
         return EMPTY
     checkpoint = signed_checkpoint.checkpoint

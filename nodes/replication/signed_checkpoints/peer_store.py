@@ -19,7 +19,7 @@ from es.errors import RemoteProtocolError
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, is_signed_by
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.logs import logger
-from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
+from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, newest_checkpoints_path, read
 
 INCARNATIONS_MAX: Final = 4
 """Maximum checkpoints per node, one per data directory it has had. Beyond it, the lowest-numbered is dropped."""
@@ -64,27 +64,27 @@ class PeerCheckpointStore:
     ) -> None:
         self._cluster_id = cluster_id
         self._keys = keys
-        self._store = store
+        self._save_checkpoints = store
         self._is_plausible = is_plausible
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
-        self._stored_checkpoints = {name: self._load(head_path(data, name), name) for name in names}
+        self._stored_checkpoints = {name: self._load(newest_checkpoints_path(data, name), name) for name in names}
         self._verification_cache: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
-        self._checks = 0
-        self._checks_from_us = 0
+        self._check_count = 0
+        self._check_window_start_us = 0
 
-    def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
+    def checkpoints_of(self, node: str) -> tuple[SignedCheckpoint, ...]:
         """Return a node's valid stored checkpoints: the newest for each data directory that it has had."""
-        return tuple(self._valid(node).values()) if node in self._stored_checkpoints else ()
+        return tuple(self._valid_checkpoints(node).values()) if node in self._stored_checkpoints else ()
 
     def read(self, encoded_bytes: bytes, now_us: int) -> SignedCheckpoint | None:
         """Decode a checkpoint without checking its signature.
 
         Return None, and count the reason, if it is malformed, belongs to another cluster or exceeds the rate limit.
         """
-        if now_us - self._checks_from_us >= CHECKS_US:
-            self._checks, self._checks_from_us = 0, now_us
-        self._checks += 1
-        if self._checks > CHECKS_MAX:
+        if now_us - self._check_window_start_us >= CHECKS_US:
+            self._check_count, self._check_window_start_us = 0, now_us
+        self._check_count += 1
+        if self._check_count > CHECKS_MAX:
             self.ignored[FLOOD] += 1
             return None
         try:
@@ -97,7 +97,7 @@ class PeerCheckpointStore:
             return None
         return signed_checkpoint
 
-    def take(self, signed_checkpoint: SignedCheckpoint) -> SignedCheckpoint | None:
+    def store_if_newer(self, signed_checkpoint: SignedCheckpoint) -> SignedCheckpoint | None:
         """Store a checkpoint if its node signed it and it is newer than the one stored for that data directory.
 
         If the stored checkpoint is newer, return it so that it can be sent back: the node may have been rolled back.
@@ -107,13 +107,13 @@ class PeerCheckpointStore:
         if node not in self._stored_checkpoints:
             self.ignored[STRANGER] += 1
             return None
-        valid = self._valid(node)
+        valid = self._valid_checkpoints(node)
         previous = valid.get(checkpoint.incarnation)
         if previous == signed_checkpoint:
             return None
         if previous is not None and checkpoint.seq < previous.checkpoint.seq:
             return previous
-        if not is_signed_by(signed_checkpoint, self._keys.of(node)):
+        if not is_signed_by(signed_checkpoint, self._keys.public_keys_of(node)):
             self.ignored[UNSIGNED] += 1
             return None
         if not self._is_plausible(checkpoint):
@@ -123,10 +123,10 @@ class PeerCheckpointStore:
             logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
             self.ignored[TWO_HISTORIES] += 1
             return None
-        self._keep(signed_checkpoint, self._stored_checkpoints[node], valid)
+        self._store_checkpoint(signed_checkpoint, self._stored_checkpoints[node], valid)
         return None
 
-    def _keep(self, signed_checkpoint: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
+    def _store_checkpoint(self, signed_checkpoint: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
         incarnation = signed_checkpoint.checkpoint.incarnation
         stored[incarnation] = valid[incarnation] = signed_checkpoint
         if len(stored) > INCARNATIONS_MAX:
@@ -134,11 +134,11 @@ class PeerCheckpointStore:
             least = min(other_incarnations, key=lambda entry: (entry in valid, stored[entry].checkpoint.seq))
             del stored[least]
             valid.pop(least, None)
-        self._store(signed_checkpoint.checkpoint.node, stored.values())
+        self._save_checkpoints(signed_checkpoint.checkpoint.node, stored.values())
 
-    def _valid(self, node: str) -> Kept:
+    def _valid_checkpoints(self, node: str) -> Kept:
         """Return the stored checkpoints of a node that are signed with a currently allowed key."""
-        keys = self._keys.of(node)
+        keys = self._keys.public_keys_of(node)
         cached_result = self._verification_cache.get(node)
         if cached_result is None or cached_result[0] != keys:
             valid = {inc: entry for inc, entry in self._stored_checkpoints[node].items() if is_signed_by(entry, keys)}

@@ -33,22 +33,22 @@ class CheckpointSchedule:
     def __init__(self, signed: LogHead = EMPTY, last_permanent: LogHead = EMPTY) -> None:
         self._signed_head = signed
         self._last_permanent = last_permanent
-        self._newest = signed
-        self._uncovered_us = 0
+        self._committed_head = signed
+        self._unsigned_since_us = 0
         self._signed_us = -INTERVAL_US
 
-    def committed(self, head: LogHead, now_us: int) -> None:
+    def on_commit(self, head: LogHead, now_us: int) -> None:
         """Record that the log has committed up to `head`, the end of a batch."""
-        if head.seq <= self._newest.seq:
+        if head.seq <= self._committed_head.seq:
             return
-        if self._newest == self._signed_head:
-            self._uncovered_us = now_us
-        self._newest = head
+        if self._committed_head == self._signed_head:
+            self._unsigned_since_us = now_us
+        self._committed_head = head
 
-    def begin_again(self, now_us: int) -> None:
+    def mark_all_unsigned(self, now_us: int) -> None:
         """Treat the whole log as unsigned, because the signing key has changed."""
         self._signed_head = self._last_permanent = EMPTY
-        self._uncovered_us = now_us
+        self._unsigned_since_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
         """Return when the next signature is due, in µs since boot, or None until more events are committed or durable.
@@ -56,12 +56,12 @@ class CheckpointSchedule:
         Only locally durable events are signed: a node that is not in sync may learn of a commit before its own disk has
         the batch.
         """
-        if self._newest == self._signed_head or self._newest.seq > durable_seq:
+        if self._committed_head == self._signed_head or self._committed_head.seq > durable_seq:
             return None
-        at_us = self._uncovered_us if self._is_permanent() else self._uncovered_us + DELAY_US
+        at_us = self._unsigned_since_us if self._is_permanent() else self._unsigned_since_us + DELAY_US
         return max(at_us, self._signed_us + INTERVAL_US)
 
-    def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
+    def take_due_checkpoint(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
         """Return the log head to sign now, if any, and mark it as signed.
 
         With `last` (at shutdown), do not wait until due.
@@ -69,14 +69,14 @@ class CheckpointSchedule:
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None
-        due_checkpoint = DueCheckpoint(self._newest, self._is_permanent())
-        self._signed_head, self._signed_us = self._newest, now_us
+        due_checkpoint = DueCheckpoint(self._committed_head, self._is_permanent())
+        self._signed_head, self._signed_us = self._committed_head, now_us
         if due_checkpoint.lasting:
-            self._last_permanent = self._newest
+            self._last_permanent = self._committed_head
         return due_checkpoint
 
     def _is_permanent(self) -> bool:
-        newest, last_permanent = self._newest, self._last_permanent
+        newest, last_permanent = self._committed_head, self._last_permanent
         return (
             newest.epoch > last_permanent.epoch or newest.seq // SPACING_EVENTS > last_permanent.seq // SPACING_EVENTS
         )

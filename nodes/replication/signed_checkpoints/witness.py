@@ -27,14 +27,14 @@ class WitnessCheckpoints:
         """`epoch` returns the latest epoch that the witness has granted; checkpoints of a later one are rejected."""
         self._keys = SigningKeys(config.keys)
         self._writer = CheckpointWriter(config.witness.data)
-        self._names = frozenset(server.name for server in config.servers)
+        self._server_names = frozenset(server.name for server in config.servers)
         self._cluster_id = config.cluster_id
         self.keeper = PeerCheckpointStore(
-            config.witness.data, config.cluster_id, self._names, self._keys, self._writer.keep,
+            config.witness.data, config.cluster_id, self._server_names, self._keys, self._writer.replace_newest,
             lambda checkpoint: checkpoint.epoch <= epoch(),
         )  # fmt: skip
         self._routes: dict[str, bytes] = {}
-        self._keys_us = 0
+        self._keys_refreshed_us = 0
 
     def on_message(self, route: bytes, message: Message, now: ClockReading) -> list[Checkpointed]:
         """Store an incoming checkpoint, or return a server's stored checkpoints to it when it reconnects.
@@ -42,33 +42,33 @@ class WitnessCheckpoints:
         The server compares them with its log. If its data was restored from an old copy, it detects that before it can
         become primary.
         """
-        self._follow_keys(now.boot_us)
+        self._refresh_keys_if_due(now.boot_us)
         if isinstance(message, Checkpointed):
-            return self._take(message, now.boot_us)
+            return self._store_checkpoint(message, now.boot_us)
         if not isinstance(message, Heartbeat) or message.cluster_id != self._cluster_id:
             return []
         node = message.member.node
-        if node not in self._names or self._routes.get(node) == route:
+        if node not in self._server_names or self._routes.get(node) == route:
             return []
         self._routes[node] = route
-        return _messages(self.keeper.kept(node))
+        return _checkpoint_messages(self.keeper.checkpoints_of(node))
 
     def close(self) -> None:
         """Write pending checkpoints."""
         self._writer.close()
 
-    def _follow_keys(self, now_us: int) -> None:
-        if now_us - self._keys_us >= KEYS_US:
-            self._keys_us = now_us
+    def _refresh_keys_if_due(self, now_us: int) -> None:
+        if now_us - self._keys_refreshed_us >= KEYS_US:
+            self._keys_refreshed_us = now_us
             self._keys.refresh()
 
-    def _take(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
+    def _store_checkpoint(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
         signed_checkpoint = self.keeper.read(message.signed, now_us)
-        newer_checkpoint = self.keeper.take(signed_checkpoint) if signed_checkpoint is not None else None
-        return [] if newer_checkpoint is None else _messages([newer_checkpoint])
+        newer_checkpoint = self.keeper.store_if_newer(signed_checkpoint) if signed_checkpoint is not None else None
+        return [] if newer_checkpoint is None else _checkpoint_messages([newer_checkpoint])
 
 
-def _messages(checkpoints: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
+def _checkpoint_messages(checkpoints: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
     return [
         Checkpointed(stored_checkpoint.checkpoint.cluster_id, encode(stored_checkpoint))
         for stored_checkpoint in checkpoints

@@ -24,7 +24,7 @@ class CheckpointWriter:
     """
 
     def __init__(self, data: Path) -> None:
-        self._data = data
+        self._data_directory = data
         self._condition = Condition()
         self._appended_checkpoints: deque[SignedCheckpoint] = deque()
         self._checkpoints_by_server: dict[str, tuple[SignedCheckpoint, ...]] = {}
@@ -42,7 +42,7 @@ class CheckpointWriter:
             self._appended_checkpoints.append(signed_checkpoint)
             self._condition.notify()
 
-    def keep(self, node: str, checkpoints: Iterable[SignedCheckpoint]) -> None:
+    def replace_newest(self, node: str, checkpoints: Iterable[SignedCheckpoint]) -> None:
         """Queue a write that replaces the stored newest checkpoints of one server."""
         with self._condition:
             self._checkpoints_by_server[node] = tuple(checkpoints)
@@ -78,6 +78,8 @@ class CheckpointWriter:
         durable: bool,
     ) -> None:
         for node, checkpoints in checkpoints_by_server.items():
-            checkpoint_files.replace(checkpoint_files.head_path(self._data, node), checkpoints, durable=durable)
-        if records := b"".join(map(checkpoint_files.record, appended_checkpoints)):
-            checkpoint_files.append(checkpoint_files.history_path(self._data), records, durable=durable)
+            checkpoint_files.replace(
+                checkpoint_files.newest_checkpoints_path(self._data_directory, node), checkpoints, durable=durable
+            )
+        if records := b"".join(map(checkpoint_files.encode_record, appended_checkpoints)):
+            checkpoint_files.append(checkpoint_files.history_path(self._data_directory), records, durable=durable)

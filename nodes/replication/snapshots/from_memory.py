@@ -24,13 +24,13 @@ class BatchBuffer:
     def __init__(self) -> None:
         self._batches: deque[tuple[int, bytes]] = deque()
         """Each batch's first sequence number and bytes."""
-        self._size = 0
+        self._size_bytes = 0
 
     def extend(self, batches: Iterable[Batch]) -> None:
         for batch in batches:
             self._batches.append((batch.first_seq, batch.data))
-            self._size += len(batch.data)
-        while self._size > BUFFER_BYTES_MAX:
+            self._size_bytes += len(batch.data)
+        while self._size_bytes > BUFFER_BYTES_MAX:
             self._drop_oldest()
 
     def discard_through(self, seq: int) -> None:
@@ -41,7 +41,7 @@ class BatchBuffer:
         """Return whether no batch after event `seq` has been dropped, or was committed before the server started."""
         return bool(self._batches) and self._batches[0][0] <= seq + 1
 
-    def followed_by(self, unreleased: Iterable[Batch]) -> Iterable[Batch]:
+    def chain_with(self, unreleased: Iterable[Batch]) -> Iterable[Batch]:
         """Yield the buffered batches, and then the given ones, which may overlap them."""
         for _, data in self._batches:
             yield decode_batch(data)
@@ -49,7 +49,7 @@ class BatchBuffer:
 
     def _drop_oldest(self) -> None:
         _, data = self._batches.popleft()
-        self._size -= len(data)
+        self._size_bytes -= len(data)
 
 
 def update_read_model(files: SnapshotFiles, model: Projection, batches: Iterable[Batch], state: Snapshot) -> Snapshot:
@@ -84,5 +84,5 @@ def write_from_memory(
     fold, *read_models = projections
     files.replace(fold, encode_snapshot(state, fold.layout, seed))
     for model in read_models:
-        snapshot = update_read_model(files, model, buffer.followed_by(unreleased), state)
+        snapshot = update_read_model(files, model, buffer.chain_with(unreleased), state)
         files.replace(model, encode_snapshot(snapshot, model.layout, seed))

@@ -57,14 +57,14 @@ class SnapshotManager:
         self._server = server
         self._application = application
         self._keys = keys
-        self._seed = keys.seed
-        self._seq = 0
+        self._signing_seed = keys.seed
+        self._snapshot_seq = 0
         """The sequence number of the newest snapshots."""
-        self._damage: LogDamaged | None = None
+        self._log_damage: LogDamaged | None = None
         self._process: subprocess.Popen[bytes] | None = None
-        self._fork: DigestProcess | None = None
+        self._forked_writer: DigestProcess | None = None
         self._buffer = BatchBuffer()
-        self._use_log_at_s: float | None = None
+        self._log_fallback_at_s: float | None = None
         """When to give up writing the due snapshots from memory, in monotonic seconds."""
 
     # -- startup
@@ -75,11 +75,11 @@ class SnapshotManager:
         Without a usable snapshot, verify the whole log first. Raises the errors of `datadir.open_log`.
         """
         try:
-            snapshot = self._files().read(self._fold())
+            snapshot = self._files().read(self._empty_fold())
             log = datadir.open_log(self._config, self._server, from_seq=snapshot.seq + 1)
             if snapshot.belongs_to(log):
-                self._seq = snapshot.seq
-                Thread(target=self._verify_all, name="log-verifier", daemon=True).start()
+                self._snapshot_seq = snapshot.seq
+                Thread(target=self._verify_whole_log, name="log-verifier", daemon=True).start()
                 return log
             log.close()
             reason = "the snapshot belongs to another log"
@@ -92,26 +92,26 @@ class SnapshotManager:
 
     def state(self, log: EventLog) -> Fold:
         """Return the state in the newest snapshot, or the empty state if there is no usable snapshot."""
-        fold = self._fold()
+        fold = self._empty_fold()
         try:
             with suppress(SnapshotUnusable):
                 self._files().restore(fold, log, compare=True)
         except RestoreFailed as error:
             logger().error("ignoring the snapshot and reading the whole log", why=str(error))
-            return self._fold()
+            return self._empty_fold()
         return fold
 
-    def _fold(self) -> Fold:
+    def _empty_fold(self) -> Fold:
         return Fold([self._application.machine])
 
     def _files(self) -> SnapshotFiles:
-        return SnapshotFiles(self._server.data, self._keys.of(self._server.name))
+        return SnapshotFiles(self._server.data, self._keys.public_keys_of(self._server.name))
 
-    def _verify_all(self) -> None:
+    def _verify_whole_log(self) -> None:
         try:
             verify_in_child(self._server.data, is_beside=True)
         except LogDamaged as damage:
-            self._damage = datadir.with_advice(damage, self._server)
+            self._log_damage = datadir.with_rebuild_advice(damage, self._server)
         except (LogError, OSError) as error:
             logger().warning("could not verify the events before the snapshot", why=str(error))
 
@@ -120,16 +120,18 @@ class SnapshotManager:
     def on_committed(self, batches: Sequence[Batch]) -> None:
         self._buffer.extend(batches)
 
-    def fork(self, state: Fold, batch_hash: bytes, unreleased: Sequence[Batch]) -> DigestProcess:
+    def fork_digest_process(self, state: Fold, batch_hash: bytes, unreleased: Sequence[Batch]) -> DigestProcess:
         """Start hashing the state. If snapshots are due, the same child writes them once its digest is confirmed.
 
         `unreleased` are the latest batches, some of which `on_committed` may not have received. Raises OSError.
         """
-        is_idle = self._process is None and self._fork is None
-        if not (is_idle and is_snapshot_due(state.seq, self._seq) and self._can_write_from_memory()):
+        is_idle = self._process is None and self._forked_writer is None
+        if not (is_idle and is_snapshot_due(state.seq, self._snapshot_seq) and self._can_write_from_memory()):
             return DigestProcess(state)
-        self._fork = DigestProcess(state, on_confirmed=self._writer_of(state.seq, batch_hash, unreleased))
-        return self._fork
+        self._forked_writer = DigestProcess(
+            state, on_confirmed=self._make_snapshot_writer(state.seq, batch_hash, unreleased)
+        )
+        return self._forked_writer
 
     def on_turn(self, commit_seq: int) -> None:
         """Write snapshots from the log if they are due and cannot be written from memory, or if the key has changed.
@@ -137,46 +139,50 @@ class SnapshotManager:
         Snapshots signed with the old key become unusable once that key is revoked, so they are replaced early. Raises
         LogDamaged if the background verification found damage in the events before the snapshot.
         """
-        if self._damage is not None:
-            raise self._damage
-        if self._fork is not None:
-            self._reap_fork(self._fork)
+        if self._log_damage is not None:
+            raise self._log_damage
+        if self._forked_writer is not None:
+            self._reap_fork(self._forked_writer)
         elif self._process is not None:
-            self._reap(self._process)
-        elif self._keys.seed != self._seed or (is_snapshot_due(commit_seq, self._seq) and not self._awaits_digest()):
+            self._reap_process(self._process)
+        elif self._keys.seed != self._signing_seed or (
+            is_snapshot_due(commit_seq, self._snapshot_seq) and not self._awaits_digest()
+        ):
             self._advance_to(commit_seq)
-            self._seed = self._keys.seed
+            self._signing_seed = self._keys.seed
             self._process = self._start_process()
 
     def close(self) -> None:
         """Kill the process that writes snapshots. Those that it has not yet replaced stay unchanged."""
-        if self._fork is not None:
-            self._fork.close()
+        if self._forked_writer is not None:
+            self._forked_writer.close()
         if self._process is not None:
             self._process.kill()
             self._process.wait()
 
     def _advance_to(self, seq: int) -> None:
-        self._seq, self._use_log_at_s = seq, None
+        self._snapshot_seq, self._log_fallback_at_s = seq, None
         self._buffer.discard_through(seq)
 
     def _can_write_from_memory(self) -> bool:
         # Memory may be corrupted, so a peer must be able to confirm the digest.
         has_peers = len(self._config.servers) > 1
-        return has_peers and self._keys.seed == self._seed and self._buffer.continues_from(self._seq)
+        return has_peers and self._keys.seed == self._signing_seed and self._buffer.continues_from(self._snapshot_seq)
 
     def _awaits_digest(self) -> bool:
-        if self._use_log_at_s is None:
-            self._use_log_at_s = time.monotonic() + DIGEST_WITHIN_S
-        return self._can_write_from_memory() and time.monotonic() < self._use_log_at_s
+        if self._log_fallback_at_s is None:
+            self._log_fallback_at_s = time.monotonic() + DIGEST_WITHIN_S
+        return self._can_write_from_memory() and time.monotonic() < self._log_fallback_at_s
 
-    def _writer_of(self, seq: int, batch_hash: bytes, unreleased: Sequence[Batch]) -> Callable[[bytes], None]:
+    def _make_snapshot_writer(
+        self, seq: int, batch_hash: bytes, unreleased: Sequence[Batch]
+    ) -> Callable[[bytes], None]:
         files, projections = self._files(), self._application.projections()
 
         def write(encoded_state: bytes) -> None:
             throttle_while_written(self._server.data / DATA_FILE)
             state = Snapshot(seq, batch_hash, encoded_state)
-            write_from_memory(files, projections, state, self._buffer, unreleased, self._seed)
+            write_from_memory(files, projections, state, self._buffer, unreleased, self._signing_seed)
 
         return write
 
@@ -184,22 +190,22 @@ class SnapshotManager:
         status = fork.exit_status()
         if status is None:
             return
-        self._fork = None
+        self._forked_writer = None
         if status == 0:
             self._advance_to(fork.seq)
         else:
             logger().info(FROM_THE_LOG, why=fork.failure())
-            self._use_log_at_s = time.monotonic()
+            self._log_fallback_at_s = time.monotonic()
 
     def _start_process(self) -> subprocess.Popen[bytes]:
-        job = SnapshotJob(self._files(), self._application.projections(), self._seed, os.getpid())
+        job = SnapshotJob(self._files(), self._application.projections(), self._signing_seed, os.getpid())
         command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
         with memory_file() as file:
             pickle.dump(job, file)
             file.seek(0)
             return call_with_spare_descriptors(lambda: subprocess.Popen(command, stdin=file))
 
-    def _reap(self, process: subprocess.Popen[bytes]) -> None:
+    def _reap_process(self, process: subprocess.Popen[bytes]) -> None:
         status = process.poll()
         if status is None:
             return

@@ -18,7 +18,7 @@ from nodes.keys.allow_list_watcher import CHECK_US
 from nodes.process.loop import drain
 from nodes.rooms.wire.schema import Res
 from nodes.transport import tcp_inspection
-from nodes.transport.sockets import Socket, event_of
+from nodes.transport.sockets import Socket, decode_monitor_event
 from projections.rooms.commands import UNAVAILABLE
 
 WELCOMED_BYTES: Final = 64 + 2 + 168
@@ -35,7 +35,7 @@ NOT_REACHED: Final = "NOT_REACHED"
 """Error code of a client-generated UNAVAILABLE result: none of the addresses could be reached."""
 
 
-def not_reached(transaction_id: str, called: Sequence[str]) -> Res:
+def not_reached_result(transaction_id: str, called: Sequence[str]) -> Res:
     """Return the result for a request that was not sent because no connection succeeded (code NOT_REACHED).
 
     `called` describes each peer that was tried, with its address.
@@ -57,7 +57,7 @@ class AuthMonitor:
         self._events = events
         self._duplicated_fd: int | None = None
         self._monitor_stopped = False
-        self._refusals = 0
+        self._refusal_count = 0
         self.was_let_in = False
         self.was_there = False
         """Whether a process was listening: a TCP connection was accepted, if only by the remote kernel."""
@@ -67,21 +67,21 @@ class AuthMonitor:
     @property
     def is_refused(self) -> bool:
         """Whether the server has rejected the key and never accepted it."""
-        return self._refusals >= REFUSALS and not self.was_let_in
+        return self._refusal_count >= REFUSALS and not self.was_let_in
 
     def read_connection_events(self) -> None:
         """Process pending monitor events."""
         for frames in drain(self._events):
-            event, value = event_of(frames)
+            event, value = decode_monitor_event(frames)
             if event == zmq.EVENT_CONNECTED:
                 self.was_there = True
                 self._duplicate_fd(value)
             elif event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self.was_let_in = True
             elif event == zmq.EVENT_HANDSHAKE_FAILED_AUTH:
-                self._refusals = REFUSALS  # an explicit rejection, after which libzmq does not reconnect
+                self._refusal_count = REFUSALS  # an explicit rejection, after which libzmq does not reconnect
             elif event == zmq.EVENT_DISCONNECTED:
-                self._refusals += self._received_welcome()
+                self._refusal_count += self._received_welcome()
                 self.was_cut_off = self.was_let_in
                 self._close_fd()
             else:

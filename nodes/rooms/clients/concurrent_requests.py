@@ -40,7 +40,7 @@ class RequestToSend(NamedTuple):
     request: ProgramRequest
 
 
-def run_crowd(
+def run_concurrently(
     config: ClusterConfig,
     wishes: Iterable[RequestToSend],
     in_flight_max: int,
@@ -124,7 +124,7 @@ class _ConcurrentRunner:
         if not self._in_flight:
             self.loop.stop()
 
-    def end(self, program: _ProgramCall, outcome: FinalReply) -> None:
+    def record_outcome(self, program: _ProgramCall, outcome: FinalReply) -> None:
         """Record the final outcome of one program's request."""
         self._in_flight.discard(program)
         self.outcomes.append(outcome)
@@ -145,14 +145,14 @@ class _ProgramCall:
         self._faculty, self._request = request_to_send
         self._socket: Socket | None = None
         self._retry_state: RequestRetryState
-        self._tries = self._attempts = 0
+        self._start_count = self._attempt_count = 0
         self._is_in_doubt = False
         self._started_us = read_clock().boot_us
         self.until_us = 0
 
     def begin(self) -> None:
         """Start or restart the request, always with the same transaction id."""
-        self._tries += 1
+        self._start_count += 1
         self._retry_state = RequestRetryState(self._request, self._runner.timeout, read_clock().boot_us)
         self._request = self._request._replace(transaction_id=self._retry_state.transaction_id)
         self.attempt()
@@ -177,7 +177,7 @@ class _ProgramCall:
         if until_us is None:
             self._handle_reply(self._retry_state.give_up(read_clock().boot_us))
             return
-        self._attempts += 1
+        self._attempt_count += 1
         self.until_us = until_us
         if self._socket is not None:
             try:
@@ -210,19 +210,23 @@ class _ProgramCall:
     def _handle_reply(self, reply: ProgramReply | NoAnswer) -> None:
         response = reply.res if isinstance(reply, ProgramReply) else Res(reply.transaction_id, UNKNOWN)
         self._is_in_doubt |= response.status == UNKNOWN
-        if response.status in (UNKNOWN, UNAVAILABLE) and response.code not in NOT_RETRIED and self._tries < ASKS_MAX:
+        if (
+            response.status in (UNKNOWN, UNAVAILABLE)
+            and response.code not in NOT_RETRIED
+            and self._start_count < ASKS_MAX
+        ):
             self.begin()
             return
         self.disconnect()
         if response.status == UNAVAILABLE and self._is_in_doubt:
             response = Res(response.transaction_id, UNKNOWN, None, response.reason)  # an earlier try may have succeeded
         if response.status in DEFINITE:
-            self._runner.journal.saw(self._faculty.id, response, self._started_us)
-        self._runner.end(self, self._outcome(response))
+            self._runner.journal.record_result(self._faculty.id, response, self._started_us)
+        self._runner.record_outcome(self, self._final_reply(response))
         if not self._runner.on_result(self._faculty.id, response):
             self._runner.loop.stop()
 
-    def _outcome(self, response: Res) -> FinalReply:
+    def _final_reply(self, response: Res) -> FinalReply:
         request, faculty = self._request, self._faculty
         return FinalReply(
             faculty_id=faculty.id,
@@ -235,7 +239,7 @@ class _ProgramCall:
             status=response.status,
             code=response.code,
             epoch=response.receipt.epoch if response.receipt is not None else None,
-            attempts=self._attempts,
+            attempts=self._attempt_count,
             began_us=self._started_us,
             us=read_clock().boot_us - self._started_us,
         )

@@ -8,7 +8,7 @@ from typing import Final
 from nodes.process.loop import drain
 from nodes.rooms import wire
 from nodes.rooms.wire.schema import InvalidMessage, ProgramRequest, Res
-from nodes.transport.encoding import SMALL_BYTES, Encoding, join, starts_array, whole
+from nodes.transport.encoding import SMALL_BYTES, Encoding, pack_payloads, pack_single_payload, starts_array
 from nodes.transport.sockets import Socket, send_parts
 
 _ARRAY_REFUSAL: Final = InvalidMessage("", "message", wire.NO_ARRAYS_RULE).as_res().reason
@@ -26,14 +26,14 @@ class FacultyConnection:
     def __init__(self, socket: Socket) -> None:
         self.socket = socket
         self.uses_arrays = False
-        send_parts(socket, b"", whole([], Encoding.MSGPACK))
+        send_parts(socket, b"", pack_single_payload([], Encoding.MSGPACK))
 
     def send(self, requests: Iterable[ProgramRequest]) -> None:
         """Send requests without blocking. Raises zmq.Again if the socket is full."""
         payloads = [wire.encode(request, Encoding.MSGPACK) for request in requests]
         if self.uses_arrays:
             # Even a lone request goes in an array. Otherwise it could overtake those that an older faculty refuses.
-            payloads = join(
+            payloads = pack_payloads(
                 payloads,
                 Encoding.MSGPACK,
                 lone_as_array=True,

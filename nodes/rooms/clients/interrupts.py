@@ -27,7 +27,7 @@ def interrupt_on_signals() -> None:
 
 
 @contextmanager
-def undisturbed() -> Iterator[None]:
+def ignore_interrupts() -> Iterator[None]:
     """Ignore SIGINT, SIGTERM and SIGHUP during the block. Use this only for cleanup that is sure to finish."""
     previous_handlers = {signal_number: signal.signal(signal_number, signal.SIG_IGN) for signal_number in SIGNALS}
     try:
@@ -37,21 +37,21 @@ def undisturbed() -> Iterator[None]:
             signal.signal(signal_number, handler)
 
 
-def only_while_waiting() -> AbstractContextManager[None]:
+def defer_interrupts() -> AbstractContextManager[None]:
     """Defer interrupts during the block, except inside nested `interruptible` blocks.
 
     The calling thread must be the only one that receives signals. libzmq's threads never do.
     """
-    return _masked(signal.SIG_BLOCK)
+    return _with_signal_mask(signal.SIG_BLOCK)
 
 
 def interruptible() -> AbstractContextManager[None]:
     """Allow interrupts during the block. A deferred signal is delivered immediately."""
-    return _masked(signal.SIG_UNBLOCK)
+    return _with_signal_mask(signal.SIG_UNBLOCK)
 
 
 @contextmanager
-def _masked(how: int) -> Iterator[None]:
+def _with_signal_mask(how: int) -> Iterator[None]:
     previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
     try:
         signal.pthread_sigmask(how, SIGNALS)

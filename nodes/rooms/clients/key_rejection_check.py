@@ -52,7 +52,7 @@ class UnauthenticatedClient:
 
     def __init__(self, allow_list: AllowList) -> None:
         self._allow_list = allow_list
-        self._public, self._secret = zmq.curve_keypair()
+        self._public_key, self._secret_key = zmq.curve_keypair()
 
     def listen(self, socket: Socket, door: str) -> None:
         raise AssertionError("an unauthenticated client cannot listen")
@@ -62,11 +62,11 @@ class UnauthenticatedClient:
         public_key = self._allow_list.newest(peer)
         assert public_key is not None, f"{peer} has no allowed key"
         socket.set(zmq.CURVE_SERVERKEY, public_key.curve)
-        socket.set(zmq.CURVE_PUBLICKEY, self._public)
-        socket.set(zmq.CURVE_SECRETKEY, self._secret)
+        socket.set(zmq.CURVE_PUBLICKEY, self._public_key)
+        socket.set(zmq.CURVE_SECRETKEY, self._secret_key)
 
 
-def knock(
+def probe_with_unknown_key(
     config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, context: Context
 ) -> list[PortProbeResult]:
     """Probe every listener of one server, one faculty and the witness with an unknown key.

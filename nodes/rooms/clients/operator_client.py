@@ -13,7 +13,7 @@ from nodes.keys import principals
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import NOT_REACHED as NOT_REACHED
-from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reached
+from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reached_result
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
 from nodes.rooms.wire.messages import NOT_RETRIED
@@ -31,7 +31,7 @@ from nodes.rooms.wire.schema import (
     TermRequest,
 )
 from nodes.transport import sockets
-from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, whole
+from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
 from nodes.transport.sockets import Context, Socket, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE, Answer, Change, CorrectPlacements, Proposal, Reserve
 from projections.rooms.domain.limits import CHANGES_MAX
@@ -115,7 +115,7 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
     request = PlacementsRequest(**{name: getattr(command, name) for name in PlacementsRequest._fields})
     changes = tuple(Change(*change[:4]) for change in command.changes)
     is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
-    if command.is_plain and is_allowed and len(changes) <= CHANGES_MAX:
+    if command.is_simple_correction and is_allowed and len(changes) <= CHANGES_MAX:
         return CorrectRequest(*request[:5], changes, command.attribution)
     return request
 
@@ -125,7 +125,7 @@ def payload_of(request: Request) -> bytes:
     encoded_bytes = wire.encode(request, Encoding.MSGPACK)
     # Only an array may have more values than that, and each value takes at least one byte.
     is_large = isinstance(request, PlacementsRequest) and len(encoded_bytes) > SINGLE_NODES_MAX
-    return whole([encoded_bytes], Encoding.MSGPACK, lone_as_array=is_large)
+    return pack_single_payload([encoded_bytes], Encoding.MSGPACK, lone_as_array=is_large)
 
 
 def _send_with_retries(
@@ -206,7 +206,7 @@ def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elaps
         return ServerReply(Res(request.transaction_id, UNAVAILABLE, NOT_LET_IN, reason), elapsed_us)
     if answers:
         return ServerReply(answers[-1], elapsed_us)
-    return ServerReply(not_reached(request.transaction_id, [server.label for server in servers]), elapsed_us)
+    return ServerReply(not_reached_result(request.transaction_id, [server.label for server in servers]), elapsed_us)
 
 
 class _ServerConnection:
@@ -253,13 +253,13 @@ class _ServerConnection:
         if self._is_open and not self.monitor.was_let_in and not self._is_answered:
             return
         self.disconnect()
-        self.socket, self.events = sockets.watched_req(self._context, self._endpoint, self._principal, self._security)
+        self.socket, self.events = sockets.monitored_req(self._context, self._endpoint, self._principal, self._security)
         self.monitor, self._is_open, self._is_answered = AuthMonitor(self.events), True, False
         self.socket.send(self._payload, zmq.NOBLOCK)
 
     def receive_answer(self) -> ServerAnswer | None:
         """Receive a reply and return it, or None if it does not answer this request."""
-        for message in wire.decode_closing(self.socket.recv(zmq.NOBLOCK)).messages:
+        for message in wire.decode_any_reply(self.socket.recv(zmq.NOBLOCK)).messages:
             if (
                 not isinstance(message, InvalidMessage | DroppedMessage)
                 and message.transaction_id == self._request.transaction_id

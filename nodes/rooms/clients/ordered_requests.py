@@ -86,44 +86,44 @@ class _OrderedPipeline:
         on_result: Callable[[int, Res], bool],
     ) -> None:
         self.loop = Loop()
-        self._requests, self._answer_us, self._context = requests, answer_us, context
+        self._requests, self._answer_timeout_us, self._context = requests, answer_us, context
         self._security_of, self._queue, self._on_result = security_of, queue, on_result
         self._in_flight: dict[str, _SentRequest] = {}
-        self._to_retry: list[int] = []
-        self._tries: Counter[int] = Counter()
-        self._in_doubt: set[int] = set()
+        self._retry_indexes: list[int] = []
+        self._attempt_counts: Counter[int] = Counter()
+        self._in_doubt_indexes: set[int] = set()
         self._should_continue = True
         self._connections: dict[int, FacultyConnection] = {}
         self._connected_us = 0
 
     @property
-    def _oldest(self) -> _SentRequest:
+    def _oldest_request(self) -> _SentRequest:
         return next(iter(self._in_flight.values()))
 
     def deadline(self) -> int:
         if not self._in_flight:
             return 0
-        started_us = self._oldest.started_us
-        return min(started_us + self._answer_us, max(started_us, self._connected_us) + SILENT_US)
+        started_us = self._oldest_request.started_us
+        return min(started_us + self._answer_timeout_us, max(started_us, self._connected_us) + SILENT_US)
 
     def on_turn(self, now: ClockReading) -> None:
         """Expire overdue requests, resend those that may be lost, and send as many new ones as allowed."""
-        while self._in_flight and now.boot_us >= self._oldest.started_us + self._answer_us:
-            overdue = self._requests[self._oldest.position]
+        while self._in_flight and now.boot_us >= self._oldest_request.started_us + self._answer_timeout_us:
+            overdue = self._requests[self._oldest_request.position]
             self._handle_result(overdue.faculty.id, Res(_transaction_id_of(overdue), UNKNOWN))
         if self._in_flight and now.boot_us >= self.deadline():
             self._disconnect()
             self._connected_us = now.boot_us
             positions: Sequence[int] = [position for position, _ in self._in_flight.values()]
-            self._in_doubt.update(positions)
+            self._in_doubt_indexes.update(positions)
             self._send(positions)
         if not self._in_flight:
-            self._queue.retry(self._to_retry)
-            self._to_retry.clear()
-        if self._should_continue and not self._to_retry:
-            positions = self._queue.take()
+            self._queue.retry(self._retry_indexes)
+            self._retry_indexes.clear()
+        if self._should_continue and not self._retry_indexes:
+            positions = self._queue.take_sendable()
             for position in positions:
-                self._tries[position] += 1
+                self._attempt_counts[position] += 1
                 self._in_flight[_transaction_id_of(self._requests[position])] = _SentRequest(position, now.boot_us)
             self._send(positions)
         if not self._in_flight:
@@ -144,7 +144,7 @@ class _OrderedPipeline:
 
     def _connect(self, faculty: FacultyConfig) -> FacultyConnection:
         peer, security = principals.faculty(faculty.id), self._security_of(faculty.id)
-        connection = FacultyConnection(sockets.request_line(self._context, faculty.endpoint, peer, security))
+        connection = FacultyConnection(sockets.pipelined_dealer(self._context, faculty.endpoint, peer, security))
         self._connections[faculty.id] = connection
         self.loop.register(connection.socket, partial(self._on_ready, faculty.id, connection))
         return connection
@@ -166,14 +166,14 @@ class _OrderedPipeline:
         self._queue.finish(sent_request.position)
         response = too_old_refusal(self._requests[sent_request.position].request, response) or response
         if response.status == UNKNOWN:
-            self._in_doubt.add(sent_request.position)
-        elif response.status == UNAVAILABLE and sent_request.position in self._in_doubt:
+            self._in_doubt_indexes.add(sent_request.position)
+        elif response.status == UNAVAILABLE and sent_request.position in self._in_doubt_indexes:
             response = Res(
                 response.transaction_id, UNKNOWN, None, response.reason
             )  # an earlier attempt may have succeeded
         is_retryable = response.status in (UNKNOWN, UNAVAILABLE) and response.code not in NOT_RETRIED
-        if is_retryable and self._should_continue and self._tries[sent_request.position] < ASKS_MAX:
-            self._to_retry.append(sent_request.position)
+        if is_retryable and self._should_continue and self._attempt_counts[sent_request.position] < ASKS_MAX:
+            self._retry_indexes.append(sent_request.position)
         elif not self._on_result(faculty_id, response):
             self._should_continue = False
 

@@ -9,8 +9,8 @@ from uuid import uuid4
 from nodes.keys.principals import Principal
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
-from nodes.rooms.clients.auth_monitor import not_reached
-from nodes.rooms.clients.request_attempt import attempt
+from nodes.rooms.clients.auth_monitor import not_reached_result
+from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
@@ -58,7 +58,7 @@ class AdaptiveTimeout:
         self._deviation_us += (abs(round_trip_us - self._smoothed_us) - self._deviation_us) / 4
         self._smoothed_us += (round_trip_us - self._smoothed_us) / 8
 
-    def missed(self) -> None:
+    def record_timeout(self) -> None:
         """Record a timeout, and fall back to the maximum until the next measurement."""
         self._smoothed_us = None
         self._deviation_us = 0.0
@@ -91,12 +91,12 @@ class NoAnswer(NamedTuple):
     attempts: int
 
     @property
-    def how_to_ask_again(self) -> str:
+    def retry_advice(self) -> str:
         """A sentence that tells the user how to retry safely."""
         return f"retry with transaction id {self.transaction_id} to get the result; the request will not run twice"
 
 
-def draw_request(random: Random, program: str, term: str | None = None) -> ProgramRequest:
+def random_request(random: Random, program: str, term: str | None = None) -> ProgramRequest:
     """Return a random request for 7–10 classrooms and 2–4 labs (requirement A3)."""
     return ProgramRequest(program, random.randint(*CLASSROOMS_DRAWN), random.randint(*LABS_DRAWN), term)
 
@@ -154,19 +154,21 @@ class RequestRetryState:
             response.transaction_id, UNKNOWN, None, f"{reason}; {response.reason}" if response.reason else reason
         )
 
-    def not_let_in(self, sentence: str, now_us: int) -> ProgramReply:
+    def key_rejected_result(self, sentence: str, now_us: int) -> ProgramReply:
         """Return the result for a rejected key, with `sentence` as the reason. The request was not sent."""
         response = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
         return ProgramReply(response, now_us - self._started_us, self._attempts)
 
-    def not_reached(self, called: str, now_us: int) -> ProgramReply:
+    def not_reached_result(self, called: str, now_us: int) -> ProgramReply:
         """Return the result for a faculty that no attempt could connect to. The request was not sent."""
-        self._timeout.missed()
-        return ProgramReply(not_reached(self.transaction_id, [called]), now_us - self._started_us, self._attempts)
+        self._timeout.record_timeout()
+        return ProgramReply(
+            not_reached_result(self.transaction_id, [called]), now_us - self._started_us, self._attempts
+        )
 
     def give_up(self, now_us: int) -> NoAnswer:
         """Record a timeout and return the result for a request whose attempts all went unanswered."""
-        self._timeout.missed()
+        self._timeout.record_timeout()
         return NoAnswer(self.transaction_id, now_us - self._started_us, self._attempts)
 
 
@@ -192,7 +194,7 @@ def ask(
     unknown_reply = None
     while (until_us := retry_state.next_attempt()) is not None:
         there_by_us = None if was_there else started_us + THERE_WITHIN_US
-        attempt_result = attempt(
+        attempt_result = send_once(
             faculty,
             endpoint,
             retry_state.payload,
@@ -213,9 +215,9 @@ def ask(
         was_there |= attempt_result.was_there
         if attempt_result.is_refused and not was_let_in:
             reason = f"{faculty} at {endpoint} rejected this client's key; the request was not sent"
-            return retry_state.not_let_in(reason, attempt_result.ended_us)
+            return retry_state.key_rejected_result(reason, attempt_result.ended_us)
         if not was_there and attempt_result.ended_us >= started_us + THERE_WITHIN_US:
             break
     if not was_let_in:
-        return retry_state.not_reached(f"{faculty} at {endpoint}", read_clock().boot_us)
+        return retry_state.not_reached_result(f"{faculty} at {endpoint}", read_clock().boot_us)
     return unknown_reply or retry_state.give_up(read_clock().boot_us)

@@ -36,7 +36,7 @@ class ResultJournal:
         self.new_result = None
         self._awaited_epoch = epoch
 
-    def saw(self, faculty_id: int, res: Res, began_us: int) -> None:
+    def record_result(self, faculty_id: int, res: Res, began_us: int) -> None:
         """Record the first definite result of a request that was first sent at `began_us` (µs since boot)."""
         ended_us = read_clock().boot_us  # the result may have arrived after the loop last read the clock
         self.statuses[res.status] += 1
@@ -55,7 +55,7 @@ class ResultJournal:
         if self._awaited_epoch is not None and receipt.epoch > self._awaited_epoch and self.new_result is None:
             self.new_result = FirstResultOfEpoch(receipt.epoch, ended_us)
 
-    def saw_again(self, faculty_id: int, first: Res, second: Res) -> None:
+    def record_repeated_result(self, faculty_id: int, first: Res, second: Res) -> None:
         """Record a contradiction if a repeated request returned a different result than the first time."""
         if not _is_same_result(first, second):
             self._record_contradiction(faculty_id, second, f"differs from the first result ({first.status})")

@@ -17,7 +17,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, SLOTS_A_WEEK, meetings
 
 LOOKAHEAD: Final = 64
-"""How many blocked requests a later one may overtake. This bounds the cost of `SendQueue.take`."""
+"""How many blocked requests a later one may overtake. This bounds the cost of `SendQueue.take_sendable`."""
 
 _WHOLE_WEEK: Final = (1 << SLOTS_A_WEEK) - 1
 
@@ -35,13 +35,13 @@ class SendQueue:
         at_once_max: Callable[[RequestToSend], int],
         keeps_order: Callable[[FacultyConfig], bool],
     ) -> None:
-        self._requests, self._at_once_max, self._keeps_order = requests, at_once_max, keeps_order
-        self._slots = [_slots_of(request_to_send.request) for request_to_send in requests]
+        self._requests, self._in_flight_limit, self._keeps_order = requests, at_once_max, keeps_order
+        self._time_slot_masks = [_slots_of(request_to_send.request) for request_to_send in requests]
         self._waiting_indexes = deque(range(len(requests)))
         self._in_flight: dict[int, int] = {}
         """The value of `at_once_max` for each request in flight, as it was when the request was sent."""
 
-    def take(self) -> Sequence[int]:
+    def take_sendable(self) -> Sequence[int]:
         """Return the requests to send now, in order, and count them as in flight.
 
         A request waits while it overlaps an earlier waiting request, or one in flight that it could overtake. Replies
@@ -53,10 +53,13 @@ class SendQueue:
         busy_slots = defaultdict[int, int](int)
         busy_ids = {self._requests[position].request.transaction_id for position in self._in_flight}
         for position in self._in_flight:
-            busy_slots[self._requests[position].faculty.id] |= self._slots[position]
+            busy_slots[self._requests[position].faculty.id] |= self._time_slot_masks[position]
         while self._waiting_indexes and len(blocked_positions) < LOOKAHEAD and blocked_slots != _WHOLE_WEEK:
-            request_to_send, slots = self._requests[self._waiting_indexes[0]], self._slots[self._waiting_indexes[0]]
-            request_limit = self._at_once_max(request_to_send)
+            request_to_send, slots = (
+                self._requests[self._waiting_indexes[0]],
+                self._time_slot_masks[self._waiting_indexes[0]],
+            )
+            request_limit = self._in_flight_limit(request_to_send)
             if len(self._in_flight) >= min(limit, request_limit) or request_to_send.request.transaction_id in busy_ids:
                 break
             position = self._waiting_indexes.popleft()

@@ -30,7 +30,7 @@ from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from nodes.transport.encoding import Encoding, join
+from nodes.transport.encoding import Encoding, pack_payloads
 from nodes.transport.sockets import Context, Socket
 from projections.rooms.commands import UNAVAILABLE, Answer, Proposal, Reserve
 
@@ -87,7 +87,7 @@ class _TermNames:
         self._prefix = prefix
         self._started_count = 0
 
-    def current(self) -> str:
+    def next_name(self) -> str:
         self._started_count += 1
         return f"{self._prefix}-{self._started_count // TERM_TRANSACTIONS % TERMS_MAX}"
 
@@ -95,7 +95,7 @@ class _TermNames:
 class RequestPacer:
     """Decide when clients may start their next transactions.
 
-    `rush` and `next_us` run in different threads. No lock is needed, because each field has a single writer.
+    `skip_pauses` and `next_start_us` run in different threads. No lock is needed, because each field has a single writer.
     """
 
     def __init__(self, journal: ResultJournal, rest_us: int) -> None:
@@ -103,11 +103,11 @@ class RequestPacer:
         self._pause_us = rest_us
         self._unpaced_until_count = 0
 
-    def rush(self, count: int) -> None:
+    def skip_pauses(self, count: int) -> None:
         """Skip all pauses until `count` more transactions have started."""
         self._unpaced_until_count = self._journal.begun + count
 
-    def next_us(self, now: ClockReading) -> int:
+    def next_start_us(self, now: ClockReading) -> int:
         """Return when a client that starts a transaction now may start its next one, in µs since boot."""
         should_pause = self._journal.begun >= self._unpaced_until_count
         return now.boot_us + (self._pause_us if should_pause else 0)
@@ -140,7 +140,7 @@ class SustainedLoad:
     programs   the number of programs per faculty, each with one transaction in flight
     clients    the number of direct clients, each with `window` transactions in flight; they find the primary from its
                heartbeats
-    rest_ms    the minimum interval between a client's refills of its in-flight transactions; `rush` suspends it
+    rest_ms    the minimum interval between a client's refills of its in-flight transactions; `skip_pauses` suspends it
     """
 
     def __init__(
@@ -186,9 +186,9 @@ class SustainedLoad:
         """Start the load thread."""
         self._thread.start()
 
-    def rush(self, count: int) -> None:
+    def skip_pauses(self, count: int) -> None:
         """Skip all pauses until `count` more transactions have started. A count of 0 restores the pauses."""
-        self._pacer.rush(count)
+        self._pacer.skip_pauses(count)
 
     def drain(self) -> None:
         """Stop starting transactions. Those in flight continue until they have results."""
@@ -231,7 +231,7 @@ class _LoadProgram:
         self._first_result: Res | None = None
         self._security = security_of(load.config, principals.program(faculty.id))
         self._socket: Socket | None = None
-        self._retry_us = self._next_us = 0
+        self._retry_us = self._next_start_us = 0
         self.is_generating = True
 
     @property
@@ -239,11 +239,11 @@ class _LoadProgram:
         return int(self._request is not None)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self._request is None and self.is_generating and now.boot_us >= self._next_us:
-            self._request = ProgramRequest(self._name, 1, 0, self._load.terms.current(), str(uuid4()))
+        if self._request is None and self.is_generating and now.boot_us >= self._next_start_us:
+            self._request = ProgramRequest(self._name, 1, 0, self._load.terms.next_name(), str(uuid4()))
             self._started_us, self._retry_us = now.boot_us, 0
             self._load.journal.begun += 1
-            self._next_us = self._load.pacer.next_us(now)
+            self._next_start_us = self._load.pacer.next_start_us(now)
         if self._request is not None and now.boot_us >= self._retry_us:
             self._send(self._request, now)
 
@@ -280,12 +280,12 @@ class _LoadProgram:
         if response.status in (UNAVAILABLE, UNKNOWN):
             self._retry_us = now.boot_us + PAUSE_US
         elif self._first_result is None:
-            self._load.journal.saw(self._faculty.id, response, self._started_us)
+            self._load.journal.record_result(self._faculty.id, response, self._started_us)
             self._first_result, self._retry_us = response, now.boot_us
             if self._load.rng.random() >= REPEAT_SHARE:
                 self._request = self._first_result = None
         else:
-            self._load.journal.saw_again(self._faculty.id, self._first_result, response)
+            self._load.journal.record_repeated_result(self._faculty.id, self._first_result, response)
             self._request = self._first_result = None
 
 
@@ -305,7 +305,7 @@ class _DirectClient:
         self, load: _LoadContext, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int
     ) -> None:
         self._load = load
-        self._window = window
+        self._in_flight_max = window
         self._one_round_trip = config.uses_one_round_trip
         self._faculty_id = faculty_id
         self._encoding = encoding
@@ -322,7 +322,7 @@ class _DirectClient:
             load.loop.register(heartbeat_socket, partial(self._on_heartbeats, heartbeat_socket))
             self._dealers[server.name] = dealer
             self._heartbeat_sockets.append(heartbeat_socket)
-        self._next_us = 0
+        self._next_start_us = 0
         self.is_generating = True
 
     @property
@@ -330,8 +330,8 @@ class _DirectClient:
         return len(self._transactions)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self.is_generating and now.boot_us >= self._next_us:
-            self._fill(now)
+        if self.is_generating and now.boot_us >= self._next_start_us:
+            self._start_transactions(now)
         due_transactions = [
             transaction
             for transaction in self._transactions.values()
@@ -343,20 +343,20 @@ class _DirectClient:
             wire.encode(transaction.answer or transaction.reserve, self._encoding) for transaction in due_transactions
         ]
         with contextlib.suppress(zmq.Again):  # not connected; retry in the next iteration
-            for payload in join(messages, self._encoding):
+            for payload in pack_payloads(messages, self._encoding):
                 self._dealers[self._active_server].send_multipart((b"", payload), zmq.NOBLOCK)
             for transaction in due_transactions:
                 transaction.sent_us = now.boot_us
 
-    def _fill(self, now: ClockReading) -> None:
-        while len(self._transactions) < self._window:
+    def _start_transactions(self, now: ClockReading) -> None:
+        while len(self._transactions) < self._in_flight_max:
             reserve = Reserve(
-                str(uuid4()), self._faculty_id, "Load", 1, "Load", self._load.terms.current(), CLASSROOMS, LABS,
+                str(uuid4()), self._faculty_id, "Load", 1, "Load", self._load.terms.next_name(), CLASSROOMS, LABS,
                 accept=self._one_round_trip and self._load.rng.random() < ACCEPT_SHARE,
             )  # fmt: skip
             self._transactions[reserve.transaction_id] = _LoadTransaction(reserve, now.boot_us)
             self._load.journal.begun += 1
-        self._next_us = self._load.pacer.next_us(now)
+        self._next_start_us = self._load.pacer.next_start_us(now)
 
     def close(self) -> None:
         for socket in (*self._dealers.values(), *self._heartbeat_sockets):
@@ -390,10 +390,10 @@ class _DirectClient:
         elif message.status == UNAVAILABLE:
             return  # retried after PATIENCE_US, or as soon as another server becomes active
         elif transaction.first is None:
-            self._load.journal.saw(self._faculty_id, message, transaction.began_us)
+            self._load.journal.record_result(self._faculty_id, message, transaction.began_us)
             transaction.first, transaction.sent_us = message, 0
             if self._load.rng.random() >= REPEAT_SHARE:
                 del self._transactions[message.transaction_id]
         else:
-            self._load.journal.saw_again(self._faculty_id, transaction.first, message)
+            self._load.journal.record_repeated_result(self._faculty_id, transaction.first, message)
             del self._transactions[message.transaction_id]

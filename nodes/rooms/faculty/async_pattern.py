@@ -23,14 +23,14 @@ class DealerUplink(PersistentConnections):
         super().__init__()
         self._shell = shell
         for server in shell.servers:
-            self._listen(server)
+            self._register_socket(server)
 
     def send(self, server: str, payload: bytes) -> bool:
         try:
             send_parts(self._shell.dealers[server], b"", payload)
         except zmq.Again:
             self._shell.metrics.ignored["server_full"] += 1
-            self._listen(server, until_writable=True)
+            self._register_socket(server, until_writable=True)
             return False
         return True
 
@@ -38,14 +38,14 @@ class DealerUplink(PersistentConnections):
         for dealer in self._shell.dealers.values():
             self._shell.loop.unregister(dealer)
 
-    def _listen(self, server: str, *, until_writable: bool = False) -> None:
+    def _register_socket(self, server: str, *, until_writable: bool = False) -> None:
         on_ready = partial(self._on_ready, server)
         self._shell.loop.register(self._shell.dealers[server], on_ready, until_writable=until_writable)
 
     def _on_ready(self, server: str, now: ClockReading) -> None:
-        if server in self.full and self._shell.takes(server):
+        if server in self.full and self._shell.can_send_to(server):
             self.full.remove(server)
-            self._listen(server)
+            self._register_socket(server)
         messages = drain(self._shell.dealers[server])
         now = self._shell.loop.clock()  # read again: messages may have arrived while draining
         for frames in messages:

@@ -39,7 +39,7 @@ class ReqUplink(PerRequestConnections[Socket]):
             return None
         return socket
 
-    def hang_up(self, connection: Socket) -> None:
+    def close_connection(self, connection: Socket) -> None:
         self._shell.loop.unregister(connection)
         connection.close()
 
@@ -63,5 +63,5 @@ class ReqUplink(PerRequestConnections[Socket]):
             self._shell.on_payload(server, frames[0], now)
         else:
             self._shell.metrics.ignored["bad_frames"] += 1
-        if not self._shell.core.waits_for(transaction_id):
+        if not self._shell.core.is_in_flight(transaction_id):
             self.abandon(transaction_id)

@@ -53,7 +53,7 @@ class FinishedTransactions:
         self._unknown_outcomes: OrderedDict[str, FinishedTransaction] = OrderedDict()
         self._known_outcomes: OrderedDict[str, FinishedTransaction] = OrderedDict()
 
-    def of(self, transaction_id: str) -> FinishedTransaction | None:
+    def find_latest(self, transaction_id: str) -> FinishedTransaction | None:
         """Return the last request with this transaction id, preferring one whose outcome is unknown."""
         return self._unknown_outcomes.get(transaction_id) or self._known_outcomes.get(transaction_id)
 
@@ -62,17 +62,17 @@ class FinishedTransactions:
         finished = self._known_outcomes.get(transaction_id)
         return transaction_id in self._unknown_outcomes or (finished is not None and not finished.is_stored)
 
-    def end(self, transaction: Transaction, is_stored: bool) -> None:
+    def add_finished(self, transaction: Transaction, is_stored: bool) -> None:
         """Record a finished transaction. `is_stored` is False if the servers refused it as invalid."""
         self._unknown_outcomes.pop(transaction.reserve.transaction_id, None)
-        _remember(self._known_outcomes, ENDED_MAX, transaction, is_stored)
+        _add_bounded(self._known_outcomes, ENDED_MAX, transaction, is_stored)
 
-    def end_unknown(self, transaction: Transaction) -> None:
+    def add_unknown(self, transaction: Transaction) -> None:
         """Record a transaction whose outcome is unknown."""
-        _remember(self._unknown_outcomes, UNSURE_MAX, transaction, is_stored=None)
+        _add_bounded(self._unknown_outcomes, UNSURE_MAX, transaction, is_stored=None)
 
 
-def _remember(
+def _add_bounded(
     transactions: OrderedDict[str, FinishedTransaction], size_max: int, transaction: Transaction, is_stored: bool | None
 ) -> None:
     """Add the transaction as the newest entry, and evict the oldest if there are more than `size_max`."""

@@ -47,7 +47,7 @@ from nodes.rooms.principals import program_id_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.encoding import SMALL_BYTES, join, whole
+from nodes.transport.encoding import SMALL_BYTES, pack_payloads, pack_single_payload
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
@@ -116,7 +116,7 @@ class FacultyShell:
         self._config = config
         self.servers = {server.name: server.requests for server in config.servers}
         self._faculty = faculty
-        self._pattern = pattern
+        self._messaging_pattern = pattern
         self.core = FacultyCore(settings_of(config, faculty), _load_programs(faculty), _generate_id)
         self.metrics = FacultyMetrics(self.core, faculty.id, pattern, SHELL_WHYS, faculty.name)
         self.failures = FailureReporter([FRONTEND])
@@ -126,9 +126,9 @@ class FacultyShell:
             self.metrics.ignored,
             lambda session: self._listener.refuse_if_revoked(session),
             pattern,
-            self.failures.contain,
+            self.failures.report_or_raise,
         )
-        self._timings = LatencyFileWriter(faculty.data)
+        self._latency_file = LatencyFileWriter(faculty.data)
         self._latency_samples: list[MeasuredResult] = []
         self._recent_latencies = RecentLatencies()
         self._array_replies: dict[ReplyRoute[PeerSession], list[bytes]] = {}
@@ -151,8 +151,10 @@ class FacultyShell:
         """Open the socket that programs connect to."""
         router = sockets.request_router(self.context, self.endpoint, self.security, PROGRAMS)
         self.endpoint = sockets.bound_endpoint(router)
-        self._listener = Listener(PROGRAMS, router, self._authenticator, self.loop, self.context, self._on_programs)
-        self._listener_key = self._authenticator.key
+        self._listener = Listener(
+            PROGRAMS, router, self._authenticator, self.loop, self.context, self._on_program_messages
+        )
+        self._listener_key = self._authenticator.key_fingerprint
         self._is_listening = True
 
     def _connect_servers(self) -> None:
@@ -169,7 +171,7 @@ class FacultyShell:
             for name, endpoint in self.servers.items()
         }
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
-            self.calls.keep(socket)
+            self.calls.watch_socket(socket)
         self._uplink = self._make_uplink(self)
         self._is_connected = True
 
@@ -181,13 +183,13 @@ class FacultyShell:
             "name": self._faculty.name,
             "pid": os.getpid(),
             "cluster_id": self._config.cluster_id,
-            "key": self._authenticator.key,
+            "key": self._authenticator.key_fingerprint,
             "configuration_digests": process_digests(self._config),
             "key_digests": self._authenticator.key_digests,
-            "pattern": self._pattern,
+            "pattern": self._messaging_pattern,
             "one_round_trip": self._faculty.uses_one_round_trip,
             "endpoint": self._faculty.endpoint,
-            "follows": self.core.follows,
+            "follows": self.core.active_server,
             "unreached": self._unreachable_servers.unreached,
             "epoch": self.core.epoch,
             "in_flight": self.core.in_flight,
@@ -208,9 +210,9 @@ class FacultyShell:
                 now.boot_us + self._idle_poll_interval_us - now.boot_us % self._idle_poll_interval_us
             )
         if self._program_queues.queues.next_turn_us is not None:
-            self._execute(self._program_queues.admit(now))
+            self._execute_effects(self._program_queues.forward_queued(now))
         if now.boot_us >= self._core_due_us:
-            self._execute(self.core.tick(now))
+            self._execute_effects(self.core.tick(now))
         self._uplink.flush()
         if self._array_replies:
             self._send_replies()
@@ -228,16 +230,20 @@ class FacultyShell:
             for heartbeat_socket in self._heartbeat_sockets.values():
                 self.loop.unregister(heartbeat_socket)
         self._received_request = False
-        self._unreachable_servers.check(self.takes, lambda server: self.core.is_heard(server, now), now.boot_us)
+        self._unreachable_servers.check(
+            self.can_send_to, lambda server: self.core.has_recent_heartbeat(server, now), now.boot_us
+        )
         self.core.unreached = self._unreachable_servers.unreached
-        self.metrics.ignored["timing_lost"] = self._timings.lost
+        self.metrics.ignored["timing_lost"] = self._latency_file.lost_count
         self.metrics.ignored["called_again"] += self.calls.tick(now)
         if self._authenticator.tick(now):
-            if self._authenticator.key != self._listener_key:  # programs stay connected unless its own key changed
+            if (
+                self._authenticator.key_fingerprint != self._listener_key
+            ):  # programs stay connected unless its own key changed
                 reopen(self.loop, self._stop_listening, self._listen)
             reopen(self.loop, self._disconnect_servers, self._connect_servers)
 
-    def takes(self, server: str) -> bool:
+    def can_send_to(self, server: str) -> bool:
         """Return whether the persistent connection to `server` is writable."""
         return bool(int(self.dealers[server].get(zmq.EVENTS)) & zmq.POLLOUT)
 
@@ -249,7 +255,7 @@ class FacultyShell:
             elif isinstance(message, InvalidMessage):
                 self.metrics.ignored["bad_field"] += 1
             else:
-                self._execute(self.core.on_server_message(server, message, now))
+                self._execute_effects(self.core.on_server_message(server, message, now))
 
     def close(self) -> None:
         """Close all sockets and flush the file of latency samples."""
@@ -257,22 +263,22 @@ class FacultyShell:
         self._disconnect_servers()
         if self._latency_samples:
             self._flush_timings()
-        self._timings.close()
+        self._latency_file.close()
 
     @property
     def is_idle(self) -> bool:
         """Whether no program waits for an answer."""
         return not self.core.in_flight and self._program_queues.queues.next_turn_us is None
 
-    def refuse(self) -> None:
+    def refuse_all_requests(self) -> None:
         """End all pending requests so that their programs retry, and refuse new ones."""
         self.core.in_flight_max = 0
-        self._execute(self.core.end(self.loop.clock()))
+        self._execute_effects(self.core.fail_in_flight(self.loop.clock()))
 
     def _stop_listening(self) -> None:
         if self._is_listening:
             self._is_listening = False
-            self._execute(self.core.end(self.loop.clock()))
+            self._execute_effects(self.core.fail_in_flight(self.loop.clock()))
             self._send_replies()
             self._listener.close()
 
@@ -285,7 +291,7 @@ class FacultyShell:
             for heartbeat_socket in self._heartbeat_sockets.values():
                 self.loop.unregister(heartbeat_socket)
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
-            self.calls.drop(socket)
+            self.calls.unwatch_socket(socket)
             socket.close()
 
     def _watch_heartbeats(self) -> None:
@@ -298,7 +304,7 @@ class FacultyShell:
         for server, heartbeat_socket in self._heartbeat_sockets.items():
             self._on_heartbeats(server, heartbeat_socket, now)
 
-    def _on_programs(self, now: ClockReading) -> None:
+    def _on_program_messages(self, now: ClockReading) -> None:
         self._received_request = True
         if self._next_idle_poll_us is not None:  # it was idle, so catch up on heartbeats before choosing a server
             self._watch_heartbeats()
@@ -309,16 +315,16 @@ class FacultyShell:
             if len(message.parts) != 2 or len(message.parts[0]):
                 self.metrics.ignored["bad_frames"] += 1
                 continue
-            session, payload = message.session, message.content(1)
+            session, payload = message.session, message.frame_at(1)
             principal = None if session.peer is None else session.peer.principal
             authorized_program_id = None if principal is None else program_id_of(principal)
             allows_arrays = session.socket_type != "REQ"  # a REQ socket would receive only the first replies
             if effects := self._program_queues.on_payload(
                 session, principal or session, authorized_program_id, payload, now, allows_arrays
             ):
-                self._execute(effects)
+                self._execute_effects(effects)
         if self._program_queues.refused != refused_before:
-            self._listener.rest(now.boot_us + REST_US)
+            self._listener.pause_reading(now.boot_us + REST_US)
             self._next_maintenance_us = min(self._next_maintenance_us, now.boot_us + REST_US)
 
     def _on_heartbeats(self, server: str, heartbeat_socket: Socket, now: ClockReading) -> None:
@@ -328,10 +334,10 @@ class FacultyShell:
                 self.metrics.ignored["bad_beat"] += 1
             elif heartbeat.node != server:  # a server may only report about itself (A18)
                 self.metrics.ignored["not_its_own"] += 1
-            elif effects := self.core.on_beat(heartbeat, now):
-                self._execute(effects)
+            elif effects := self.core.on_heartbeat(heartbeat, now):
+                self._execute_effects(effects)
 
-    def _execute(self, effects: list[Effect]) -> None:
+    def _execute_effects(self, effects: list[Effect]) -> None:
         for effect in effects:
             match effect:
                 # The frequent effects come first, and are not destructured by the pattern, which is slow.
@@ -341,9 +347,9 @@ class FacultyShell:
                     self._uplink.submit(*effect)
                 case AnswerProgram():
                     assert isinstance(effect.route, ReplyRoute)
-                    self._answer(effect.route, wire.encode(effect.res, effect.route.encoding))
+                    self._answer_program(effect.route, wire.encode(effect.res, effect.route.encoding))
                 case AcknowledgeEmptyArray(ReplyRoute() as route):
-                    self._send(route.session, whole([], route.encoding))
+                    self._send(route.session, pack_single_payload([], route.encoding))
                 case RecordOutage(phase, duration_us):
                     self.metrics.observe_outage(phase, duration_us)
                 case AbandonTransaction(transaction_id):
@@ -361,15 +367,25 @@ class FacultyShell:
         if leg == "program":
             self._recent_latencies.observe(duration_us, ended_us)
         self._latency_samples.append(
-            (leg, self._pattern, status, self._faculty.id, program_id, transaction_id, ended_us, duration_us, code)
+            (
+                leg,
+                self._messaging_pattern,
+                status,
+                self._faculty.id,
+                program_id,
+                transaction_id,
+                ended_us,
+                duration_us,
+                code,
+            )
         )
 
     def _flush_timings(self) -> None:
         """Write the samples of this loop iteration as one block."""
-        self._timings.add(self._latency_samples)
+        self._latency_file.add(self._latency_samples)
         self._latency_samples = []
 
-    def _answer(self, route: ReplyRoute[Any], payload: bytes) -> None:
+    def _answer_program(self, route: ReplyRoute[Any], payload: bytes) -> None:
         self._program_queues.on_answered(route)
         if route.is_array:
             self._array_replies.setdefault(route, []).append(payload)
@@ -383,7 +399,7 @@ class FacultyShell:
         """
         array_replies, self._array_replies = self._array_replies, {}
         for route, replies in array_replies.items():
-            for payload in join(replies, route.encoding, lone_as_array=True, bytes_max=SMALL_BYTES):
+            for payload in pack_payloads(replies, route.encoding, lone_as_array=True, bytes_max=SMALL_BYTES):
                 self._send(route.session, payload)
 
     def _send(self, session: PeerSession, payload: bytes) -> None:
@@ -411,8 +427,8 @@ def settings_of(config: ClusterConfig, faculty: FacultyConfig) -> FacultySetting
 
 def _load_programs(faculty: FacultyConfig) -> ProgramRegistry:
     programs = program_registry.load(faculty.data)
-    programs.adopt(faculty.programs)
-    programs.unsaved()  # the whole registry is saved next
+    programs.add_configured(faculty.programs)
+    programs.take_unsaved_text()  # the whole registry is saved next
     program_registry.save(faculty.data, programs.to_json())  # ids stay assigned even if no longer configured
     for configured_id, name in faculty.programs.items():
         if isinstance(configured_id, int) and (program_id := programs.id_of(name)) != configured_id:

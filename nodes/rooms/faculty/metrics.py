@@ -12,7 +12,7 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from nodes.process.histogram import FAILOVER_BOUNDS_US, LEG_BOUNDS_US, Histogram
-from nodes.replication.metrics import ignored_family
+from nodes.replication.metrics import ignored_messages_metric
 from nodes.rooms.faculty.core import FacultyCore
 from nodes.rooms.faculty.effects import OUTAGE_PHASES
 from projections.rooms.history.latency import LEGS
@@ -26,19 +26,19 @@ class FacultyMetrics(Collector):
     ) -> None:
         self._name = name
         self._core = core
-        self._faculty = str(faculty_id)
-        self._pattern = pattern
-        self._legs = {leg: Histogram(LEG_BOUNDS_US) for leg in LEGS}
-        self._outages = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in OUTAGE_PHASES}
+        self._faculty_label = str(faculty_id)
+        self._messaging_pattern = pattern
+        self._stage_latencies = {leg: Histogram(LEG_BOUNDS_US) for leg in LEGS}
+        self._outage_durations = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in OUTAGE_PHASES}
         self.ignored = dict.fromkeys(drop_reasons, 0)
 
     def observe(self, leg: str, duration_us: int) -> None:
         """Record the duration of one stage of a transaction, such as request to proposal, in microseconds."""
-        self._legs[leg].observe(duration_us)
+        self._stage_latencies[leg].observe(duration_us)
 
     def observe_outage(self, phase: str, duration_us: int) -> None:
         """Record the duration of one phase of a server outage, in microseconds."""
-        self._outages[phase].observe(duration_us)
+        self._outage_durations[phase].observe(duration_us)
 
     def collect(self) -> Iterator[Metric]:
         seconds = HistogramMetricFamily(
@@ -47,17 +47,17 @@ class FacultyMetrics(Collector):
             "result), program (a program's request to its result). With one round trip, only the last two occur.",
             labels=["leg", "pattern"],
         )
-        for leg, histogram in self._legs.items():
-            seconds.add_metric([leg, self._pattern], histogram.buckets(), histogram.sum)
+        for leg, histogram in self._stage_latencies.items():
+            seconds.add_metric([leg, self._messaging_pattern], histogram.buckets(), histogram.sum)
         yield seconds
         results = CounterMetricFamily(
             "aulario_results", "Results sent to programs.", labels=["status", "pattern", "faculty"]
         )
         for status, count in self._core.results.items():
-            results.add_metric([status, self._pattern, self._faculty], count)
+            results.add_metric([status, self._messaging_pattern, self._faculty_label], count)
         yield results
         info = GaugeMetricFamily("aulario_faculty_info", "The faculty's name; always 1.", labels=["faculty", "name"])
-        info.add_metric([self._faculty, self._name], 1)
+        info.add_metric([self._faculty_label, self._name], 1)
         yield info
         refusals = CounterMetricFamily(
             "aulario_refusals",
@@ -73,10 +73,10 @@ class FacultyMetrics(Collector):
             "Used fraction of each limit: programs (names ever registered) or in_flight (unfinished transactions).",
             labels=["bound"],
         )
-        for bound, ratio in self._core.bounds_used().items():
+        for bound, ratio in self._core.quota_usage().items():
             usage_gauge.add_metric([bound], ratio)
         yield usage_gauge
-        yield ignored_family((self._core.ignored | self.ignored).items())
+        yield ignored_messages_metric((self._core.ignored | self.ignored).items())
         yield GaugeMetricFamily("aulario_inflight", "Transactions without a result.", value=self._core.in_flight)
         yield from self._collect_servers()
 
@@ -84,7 +84,7 @@ class FacultyMetrics(Collector):
         yield CounterMetricFamily(
             "aulario_server_changes", "Times this faculty switched to another server.", value=self._core.server_changes
         )
-        is_following = float(self._core.follows is not None)
+        is_following = float(self._core.active_server is not None)
         yield GaugeMetricFamily(
             "aulario_server_followed", "1 while this faculty knows a live primary.", value=is_following
         )
@@ -94,6 +94,6 @@ class FacultyMetrics(Collector):
             "heartbeat until another is followed), first_result (from the next request to its result).",
             labels=["phase"],
         )
-        for phase, histogram in self._outages.items():
+        for phase, histogram in self._outage_durations.items():
             seconds.add_metric([phase], histogram.buckets(), histogram.sum)
         yield seconds

@@ -10,7 +10,7 @@ from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
 from nodes.keys.allow_list_watcher import AllowListWatcher
-from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger, set_log_node
 from nodes.process.loop import Loop, run_process
 from nodes.process.shared_loop import SharedLoopParticipant, SharedLoopView
@@ -77,8 +77,8 @@ class _HostedFaculty:
             host,
             port,
             status=shell.status,
-            registry=registry_of(shell.metrics, shell.failures, self._authenticator.refusals),
-            ready=lambda: shell.core.follows is not None,
+            registry=build_registry(shell.metrics, shell.failures, self._authenticator.refusals),
+            ready=lambda: shell.core.active_server is not None,
         )
         logger().info("faculty started", faculty=faculty.id, pattern=faculty.pattern, endpoint=shell.endpoint)
 
@@ -114,7 +114,7 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
         [(hosted_faculty.loop_view, hosted_faculty.shell) for hosted_faculty in hosted_faculties]
     )
 
-    def end(now: ClockReading) -> None:
+    def shut_down(now: ClockReading) -> None:
         resources.zap_handler.is_shut = True
         last_busy_us = end_us = now.boot_us
         while end_us < min(last_busy_us + QUIET_US, now.boot_us + END_WITHIN_US):
@@ -123,11 +123,11 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
             if not all(hosted_faculty.shell.is_idle for hosted_faculty in hosted_faculties):
                 last_busy_us = end_us
         for hosted_faculty in hosted_faculties:
-            hosted_faculty.shell.refuse()
+            hosted_faculty.shell.refuse_all_requests()
             hosted_faculty.loop_view.was_called = True
         while loop.clock().boot_us < end_us + REFUSE_US:
             loop.turn(participant)
         loop.stop()
 
-    loop.on_signal(signal.SIGTERM, end)
+    loop.on_signal(signal.SIGTERM, shut_down)
     run_process(loop, participant, *closers, loop.close, context.term)

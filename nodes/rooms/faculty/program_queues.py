@@ -104,7 +104,7 @@ class ProgramQueues(Generic[S]):
         now: ClockReading,
         allows_arrays: bool = True,
     ) -> list[Effect]:
-        """Queue a program's message for `admit`.
+        """Queue a program's message for `forward_queued`.
 
         `authorized_program_id` is the id of the only program that the sender may act as, or None for any.
         """
@@ -114,23 +114,23 @@ class ProgramQueues(Generic[S]):
             self.refused += 1
             # Refusing each request of an array would multiply the work that a flood causes.
             if not refused.is_array and self.queues.may_answer_refused(len(refused.payload)):
-                self._dispatch(self._core.on_excess, refused, 1, now)
+                self._dispatch(self._core.refuse_excess_request, refused, 1, now)
             else:
                 self._ignored_counts[BACKLOG_FULL] += 1
         return self._take_effects()
 
-    def admit(self, now: ClockReading) -> list[Effect]:
+    def forward_queued(self, now: ClockReading) -> list[Effect]:
         """Pass as many queued requests to `FacultyCore` as one loop iteration allows.
 
         Call this only if `queues.next_turn_us` is set.
         """
-        in_flight_max = IN_FLIGHT_MAX if self._core.follows is None else self._in_flight_max
-        self.queues.take_turn(in_flight_max - self._core.in_flight, now)
+        in_flight_max = IN_FLIGHT_MAX if self._core.active_server is None else self._in_flight_max
+        self.queues.process_queued(in_flight_max - self._core.in_flight, now)
         return self._take_effects()
 
     def on_answered(self, route: ReplyRoute[Any]) -> None:
         """Record that a program's request was answered, so that another queued one can be forwarded."""
-        self.queues.end(route.identity)
+        self.queues.end_request(route.identity)
 
     def _process_payload(self, queued: _QueuedPayload[S], requests_max: int, now: ClockReading) -> ProcessingProgress:
         # Decoding a large payload counts as several requests, so that it cannot delay other programs for free.
@@ -146,7 +146,7 @@ class ProgramQueues(Generic[S]):
         """Drop the payload of a revoked key, or refuse the next request of a late one. Return whether none remain."""
         if queued.is_revoked:
             return True
-        self._dispatch(self._core.on_excess, queued, 1, now)
+        self._dispatch(self._core.refuse_excess_request, queued, 1, now)
         return not queued.remaining
 
     def _dispatch(
@@ -161,7 +161,7 @@ class ProgramQueues(Generic[S]):
         count = min(queued.remaining, requests_max)
         queued.remaining -= count
         for _ in range(count):
-            self.queues.begin(queued.identity)  # every request, valid or not, gets exactly one response
+            self.queues.begin_request(queued.identity)  # every request, valid or not, gets exactly one response
             try:
                 request = next(requests)
                 if isinstance(request, DroppedMessage):
@@ -169,13 +169,13 @@ class ProgramQueues(Generic[S]):
                 self._effects += handler(queued.route, request, now, queued.authorized_program_id)
             except Exception as error:  # noqa: BLE001 - as above
                 self._on_failure(error, now)
-                self.queues.end(queued.identity)
+                self.queues.end_request(queued.identity)
                 self._effects.append(SavePrograms(self._core.programs))  # the request may have registered its program
         return count
 
     def _decode(self, queued: _QueuedPayload[S]) -> Iterator[ProgramRequest | Malformed]:
         if queued.is_array:
-            queued.requests, queued.remaining, encoding, _ = wire.open_program_requests(bytes(queued.payload))
+            queued.requests, queued.remaining, encoding, _ = wire.decode_program_array(bytes(queued.payload))
         else:
             request, encoding = wire.decode_program_request(bytes(queued.payload))
             queued.requests, queued.remaining = iter((request,)), 1

@@ -21,7 +21,7 @@ from es.durable_files import attach_path_to_errors, flush_directory
 from es.errors import EsError
 from es.file_descriptors import open_file
 from nodes.config.cluster import Programs
-from nodes.config.text_encoding import decoded
+from nodes.config.text_encoding import decode_text
 from nodes.process.logs import logger
 from projections.rooms.domain.limits import ID_MAX, TEXT_CHARS_MAX, Quotas
 from projections.rooms.domain.name_matching import SimilarNameIndex
@@ -59,9 +59,9 @@ class ProgramRegistry:
         """Return the program's id, or None if the name is not registered."""
         return self._ids.get(name)
 
-    def alike(self, name: str) -> str | None:
+    def find_similar_name(self, name: str) -> str | None:
         """Return a registered name that may be another spelling of `name`, or None."""
-        return name if name in self._ids else next(iter(self._names.alike(name)), None)
+        return name if name in self._ids else next(iter(self._names.similar_names(name)), None)
 
     def register(self, name: str) -> int:
         """Assign the next free id to a new name, and return it."""
@@ -76,7 +76,7 @@ class ProgramRegistry:
         self._unsaved_names.append(name)
         return program_id
 
-    def adopt(self, configured_programs: Programs) -> None:
+    def add_configured(self, configured_programs: Programs) -> None:
         """Add the configured programs, without changing ids that are already assigned.
 
         A name whose configured id is missing or already assigned gets the next free one.
@@ -93,16 +93,16 @@ class ProgramRegistry:
                 self._names.add(name)
 
     @property
-    def appends(self) -> bool:
+    def can_append(self) -> bool:
         """Whether the saved file is in format 2, so that new programs can be appended to it."""
         return len(self._ids) - len(self._unsaved_names) > FORMAT_1_PROGRAMS_MAX
 
-    def unsaved(self) -> str | None:
+    def take_unsaved_text(self) -> str | None:
         """Return the text to save, or None if nothing was registered since the last call.
 
         The text is the lines to append if `appends` was true, and otherwise the whole file.
         """
-        appends, new_names, self._unsaved_names = self.appends, self._unsaved_names, []
+        appends, new_names, self._unsaved_names = self.can_append, self._unsaved_names, []
         if not new_names:
             return None
         # The lines are ASCII, so that an interrupted write cannot leave half a character.
@@ -150,7 +150,7 @@ def load(directory: Path) -> ProgramRegistry:
     """
     path = directory / FILE_NAME
     try:
-        return ProgramRegistry.from_json(decoded(path.read_bytes()))
+        return ProgramRegistry.from_json(decode_text(path.read_bytes()))
     except FileNotFoundError:
         next_id = random_first_id()
         logger().warning("program registry not found; using a new id range", path=str(path), next_id=next_id)
@@ -177,8 +177,8 @@ def save(directory: Path, content: str) -> None:
 
 def save_changes(directory: Path, programs: ProgramRegistry) -> None:
     """Durably save the programs that were registered since the last call. Raises OSError, which names the file."""
-    path, appends = directory / FILE_NAME, programs.appends
-    content = programs.unsaved()
+    path, appends = directory / FILE_NAME, programs.can_append
+    content = programs.take_unsaved_text()
     if content is None:
         return
     if not (appends and path.exists()):

@@ -20,22 +20,22 @@ class RecentLatencies:
     """Count the requests of the last five minutes by rounded latency. Counts of several faculties can be added."""
 
     def __init__(self) -> None:
-        self._slots: dict[int, Counter[int]] = {}
+        self._counts_by_interval: dict[int, Counter[int]] = {}
 
     def observe(self, latency_us: int, now_us: int) -> None:
         start_us = now_us - now_us % SLOT_US
-        if start_us not in self._slots:
+        if start_us not in self._counts_by_interval:
             # Replaced, not mutated: the exporter's thread may be iterating over it.
-            self._slots = {**self._current_slots(now_us), start_us: Counter()}
+            self._counts_by_interval = {**self._recent_intervals(now_us), start_us: Counter()}
         rounded_us = round(latency_us, SIGNIFICANT_DIGITS - len(str(latency_us)))
-        self._slots[start_us][rounded_us] += 1
+        self._counts_by_interval[start_us][rounded_us] += 1
 
     def counts(self, now_us: int) -> list[tuple[int, int]]:
         """Return (latency in µs, number of requests) pairs, in ascending order. Any thread may call this."""
         total: Counter[int] = Counter()
-        for slot in self._current_slots(now_us).values():
+        for slot in self._recent_intervals(now_us).values():
             total.update(dict(slot))  # copying is atomic, unlike iterating
         return sorted(total.items())
 
-    def _current_slots(self, now_us: int) -> dict[int, Counter[int]]:
-        return {start_us: slot for start_us, slot in self._slots.items() if now_us - start_us < WINDOW_US}
+    def _recent_intervals(self, now_us: int) -> dict[int, Counter[int]]:
+        return {start_us: slot for start_us, slot in self._counts_by_interval.items() if now_us - start_us < WINDOW_US}

@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from typing import Final, Generic, NamedTuple, TypeVar
 
 from nodes.rooms import wire
-from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, join
+from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, pack_payloads
 from projections.rooms.commands import Answer, Reserve
 
 CONNECTIONS_MAX: Final = 128
@@ -31,7 +31,7 @@ class PersistentConnections(ABC):
     """
 
     def __init__(self) -> None:
-        self._waiting: dict[str, tuple[str, Reserve | Answer]] = {}
+        self._unsent_messages: dict[str, tuple[str, Reserve | Answer]] = {}
         self.full: set[str] = set()
         """Servers whose socket is full. The subclass removes a server when its socket is writable again."""
 
@@ -40,26 +40,28 @@ class PersistentConnections(ABC):
         """Send a payload to a server. Return False if its socket is full."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
-        self._waiting[transaction_id] = server, message
+        self._unsent_messages[transaction_id] = server, message
 
     def abandon(self, transaction_id: str) -> None:
-        self._waiting.pop(transaction_id, None)
+        self._unsent_messages.pop(transaction_id, None)
 
     def flush(self) -> None:
         outbox: dict[str, dict[str, Reserve | Answer]] = {}
-        for transaction_id, (server, message) in self._waiting.items():
+        for transaction_id, (server, message) in self._unsent_messages.items():
             if server not in self.full:
                 outbox.setdefault(server, {})[transaction_id] = message
         for server, messages in outbox.items():
             encoded_messages = [wire.encode(message, Encoding.MSGPACK) for message in messages.values()]
             # A server drops an array with too many values, and each value takes at least one byte.
-            for payload in join(encoded_messages, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX):
+            for payload in pack_payloads(
+                encoded_messages, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX
+            ):
                 if not self.send(server, payload):  # earlier payloads are resent too, which is idempotent
                     self.full.add(server)
                     break
             else:
                 for transaction_id in messages:
-                    del self._waiting[transaction_id]
+                    del self._unsent_messages[transaction_id]
 
 
 class _TransactionConnection(NamedTuple, Generic[C]):
@@ -78,14 +80,14 @@ class PerRequestConnections(ABC, Generic[C]):
     def __init__(self, connections_max: int = CONNECTIONS_MAX) -> None:
         self._connections_max = connections_max
         self._connections: dict[str, _TransactionConnection[C]] = {}
-        self._waiting: dict[str, tuple[str, Reserve | Answer]] = {}
+        self._unsent_messages: dict[str, tuple[str, Reserve | Answer]] = {}
 
     @abstractmethod
     def send(self, transaction_id: str, server: str, connection: C | None, payload: bytes) -> C | None:
         """Send on `connection`, or on a new one if it is None. Return the connection used, or None on failure."""
 
     @abstractmethod
-    def hang_up(self, connection: C) -> None:
+    def close_connection(self, connection: C) -> None:
         """Close the connection."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
@@ -93,16 +95,16 @@ class PerRequestConnections(ABC, Generic[C]):
         # A REQ socket cannot send again before its reply arrives, so a retry needs a new connection.
         if connection is not None and (connection.awaits_reply or connection.server != server):
             self.abandon(transaction_id)
-        self._waiting[transaction_id] = (server, message)
+        self._unsent_messages[transaction_id] = (server, message)
 
     def abandon(self, transaction_id: str) -> None:
-        self._waiting.pop(transaction_id, None)
+        self._unsent_messages.pop(transaction_id, None)
         connection = self._connections.pop(transaction_id, None)
         if connection is not None:
-            self.hang_up(connection.handle)
+            self.close_connection(connection.handle)
 
     def flush(self) -> None:
-        for transaction_id, (server, message) in list(self._waiting.items()):
+        for transaction_id, (server, message) in list(self._unsent_messages.items()):
             connection = self._connections.get(transaction_id)
             if connection is None and len(self._connections) >= self._connections_max:
                 continue
@@ -112,7 +114,7 @@ class PerRequestConnections(ABC, Generic[C]):
                 self.abandon(transaction_id)  # the core's retry tries again, on a new connection
                 continue
             self._connections[transaction_id] = _TransactionConnection(server, handle, awaits_reply=True)
-            del self._waiting[transaction_id]
+            del self._unsent_messages[transaction_id]
 
     def on_answer(self, transaction_id: str) -> None:
         """Mark the transaction's connection as ready for its next request."""

@@ -54,7 +54,7 @@ class Transaction:
         )
 
 
-def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:
+def may_be_expiry_notice(transaction: Transaction, message: Proposal | Res) -> bool:
     """Return whether the server may have sent this result unprompted, because the proposal expired.
 
     In that case the response to the faculty's answer (accept or reject) is still to come.
@@ -70,4 +70,4 @@ def belongs_to_other_request(receipt: Receipt | None, transaction: Transaction) 
     if receipt is None or transaction.stored_result is None:
         return False
     reserve, stored_receipt = transaction.stored_result
-    return receipt[:3] == stored_receipt[:3] and not reserve.asks_like(transaction.reserve)
+    return receipt[:3] == stored_receipt[:3] and not reserve.is_same_request(transaction.reserve)

@@ -19,16 +19,16 @@ class UnreachableServers:
     def __init__(self, servers: Sequence[ServerConfig]) -> None:
         self._servers = servers
         self._silent_since_us: dict[str, int] = {}
-        self._next_us = 0
+        self._next_check_us = 0
         self.unreached: Mapping[str, Sequence[str]] = {}
 
     def check(
         self, accepts_requests: Callable[[str], bool], sends_heartbeats: Callable[[str], bool], now_us: int
     ) -> None:
         """Check, at most every LOOK_US, whether each server accepts requests and sends heartbeats."""
-        if now_us < self._next_us:
+        if now_us < self._next_check_us:
             return
-        self._next_us = now_us + LOOK_US
+        self._next_check_us = now_us + LOOK_US
         unreached = {}
         for server in self._servers:
             endpoint_states = {

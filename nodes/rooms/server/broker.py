@@ -127,14 +127,14 @@ class Broker:
         self._last_job_id = 0
         self._idle_workers: OrderedDict[bytes, int] = OrderedDict()
         self._busy_workers: dict[bytes, BusyWorker] = {}
-        self._pool = [WorkerSlot(-RESPAWN_US) for _ in range(size)]
+        self._worker_slots = [WorkerSlot(-RESPAWN_US) for _ in range(size)]
         self.next_check_us = 0
         """When the next health check of the pool is due, in µs since boot."""
 
     @property
     def pids(self) -> list[int]:
         """Process ids of the running workers."""
-        return [slot.popen.pid for slot in self._pool if slot.popen is not None]
+        return [slot.popen.pid for slot in self._worker_slots if slot.popen is not None]
 
     def is_full(self, size_bytes: int) -> bool:
         """Return True if the broker cannot currently accept another request of this size."""
@@ -171,7 +171,11 @@ class Broker:
         large_jobs_running = sum(
             self._jobs[busy_worker.job_ids[0]].is_large for busy_worker in self._busy_workers.values()
         )
-        return self._large_jobs if self._large_jobs.jobs and large_jobs_running < max(len(self._pool) - 1, 1) else None
+        return (
+            self._large_jobs
+            if self._large_jobs.jobs and large_jobs_running < max(len(self._worker_slots) - 1, 1)
+            else None
+        )
 
     def dispatch(self, now_us: int) -> None:
         """Send queued jobs to idle workers, starting with the worker that has been idle longest."""
@@ -187,7 +191,7 @@ class Broker:
             except zmq.ZMQError as error:
                 if error.errno not in (zmq.EHOSTUNREACH, zmq.EAGAIN):
                     raise
-                queue.jobs.extendleft(reversed(job_ids))  # the worker is gone; _on_death will replace it
+                queue.jobs.extendleft(reversed(job_ids))  # the worker is gone; _on_worker_exit will replace it
                 continue
             queue.bytes -= sum(map(len, requests))
             self._busy_workers[route] = BusyWorker(job_ids, now_us, pid)
@@ -196,7 +200,7 @@ class Broker:
         """Restart dead workers, kill stuck ones and dispatch queued jobs."""
         if now.boot_us >= self.next_check_us:
             self.next_check_us = now.boot_us + RESPAWN_US
-            for slot in self._pool:
+            for slot in self._worker_slots:
                 if self._needs_workers and slot.popen is None and now.boot_us - slot.started_us >= RESPAWN_US:
                     self._start(slot, now)
             for busy_worker in list(self._busy_workers.values()):
@@ -207,7 +211,7 @@ class Broker:
 
     def close(self) -> None:
         """Terminate the workers and close the socket."""
-        running_slots = [slot for slot in self._pool if slot.popen is not None]
+        running_slots = [slot for slot in self._worker_slots if slot.popen is not None]
         for slot in running_slots:
             assert slot.popen is not None
             self._loop.unregister(slot.exit_pipe)
@@ -235,9 +239,9 @@ class Broker:
             )
         finally:
             os.close(write_end)
-        self._loop.register(slot.exit_pipe, partial(self._on_death, slot))
+        self._loop.register(slot.exit_pipe, partial(self._on_worker_exit, slot))
 
-    def _on_death(self, slot: WorkerSlot, now: ClockReading) -> None:
+    def _on_worker_exit(self, slot: WorkerSlot, now: ClockReading) -> None:
         """Requeue the jobs of a dead worker and schedule its restart."""
         assert slot.popen is not None
         pid, status = slot.popen.pid, slot.popen.wait()
@@ -268,7 +272,7 @@ class Broker:
             self.ignored["job dropped"] += 1
 
     def _kill(self, busy_worker: BusyWorker) -> None:
-        for slot in self._pool:
+        for slot in self._worker_slots:
             if slot.popen is not None and slot.popen.pid == busy_worker.pid:
                 self.ignored["worker stuck"] += 1
                 slot.popen.kill()

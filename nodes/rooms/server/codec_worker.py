@@ -38,10 +38,10 @@ class Worker:
 
     def _on_ready(self, now: ClockReading) -> None:
         for frames in drain(self._dealer):
-            sockets.send_parts(self._dealer, *map(_result_of, frames))
+            sockets.send_parts(self._dealer, *map(_run_job, frames))
 
 
-def _result_of(request: bytes) -> bytes:
+def _run_job(request: bytes) -> bytes:
     kind, job_id, *arguments = unpack(request)
     result: tuple[Any, ...] = (
         (DECODED, job_id, *decode_job(arguments[0])) if kind == DECODE else (ENCODED, job_id, encode_job(*arguments))

@@ -90,18 +90,18 @@ class ServerMetrics(Collector):
         reload_faculties: Callable[[], Mapping[int, str]] | None = None,
     ) -> None:
         self._replica = replica
-        self._terms = frozenset(terms)
-        self._faculties = faculties or {}
+        self._configured_terms = frozenset(terms)
+        self._pattern_by_faculty = faculties or {}
         self._reload_faculties = reload_faculties
         self._next_reload_s = 0.0
-        self._legs = {(leg, pattern): Histogram(LEG_BOUNDS_US) for leg in LEGS for pattern in PATTERNS}
+        self._stage_latencies = {(leg, pattern): Histogram(LEG_BOUNDS_US) for leg in LEGS for pattern in PATTERNS}
         other_series: list[tuple[int | None, str]] = [(None, pattern) for pattern in PATTERNS]
-        self._results: dict[tuple[str, str, int | None], int] = {
+        self._result_counts: dict[tuple[str, str, int | None], int] = {
             (status, pattern, faculty_id): 0
-            for faculty_id, pattern in [*self._faculties.items(), *other_series]
+            for faculty_id, pattern in [*self._pattern_by_faculty.items(), *other_series]
             for status in SERVER_STATUSES
         }
-        self._registrars: Counter[tuple[str, str]] = Counter(
+        self._admin_result_counts: Counter[tuple[str, str]] = Counter(
             {(verb, status): 0 for verb in VERBS for status in REGISTRAR_STATUSES[verb]}
         )
         self.refusals: Counter[str] = Counter(dict.fromkeys(REFUSAL_CODES, 0))
@@ -114,32 +114,32 @@ class ServerMetrics(Collector):
 
     def on_measured(self, samples: Iterable[Measured]) -> None:
         """Record the latency and status of the proposals and results sent to clients."""
-        legs, results = self._legs, self._results
+        legs, results = self._stage_latencies, self._result_counts
         for leg, pattern, status, faculty_id, _, _, _, duration_us in samples:
             legs[leg, pattern].observe(duration_us)
             key = status, pattern, faculty_id
             if key in results:
                 results[key] += 1
             elif status:
-                self._count(*key)
+                self._count_result(*key)
 
     def on_late(self, leg: str, pattern: str, duration_us: int) -> None:
         """Record the latency of a reply saying that a proposal had expired.
 
         `on_expiry` has already counted the result.
         """
-        self._legs[leg, pattern].observe(duration_us)
+        self._stage_latencies[leg, pattern].observe(duration_us)
 
     def on_expiry(self, pattern: str | None, faculty_id: int) -> None:
         """Count an expired proposal as a result.
 
         `pattern` is the waiting client's messaging pattern, or None if none waits.
         """
-        self._count(CANCELED, pattern or self._faculties.get(faculty_id, "lbb"), faculty_id)
+        self._count_result(CANCELED, pattern or self._pattern_by_faculty.get(faculty_id, "lbb"), faculty_id)
 
     def on_registrar(self, verb: str, status: str) -> None:
         """Count the response to an administrative request: release rooms, or open, correct or close a term."""
-        self._registrars[verb, status] += 1
+        self._admin_result_counts[verb, status] += 1
 
     def on_refusal(
         self, status: str, code: str | None, pattern: str, faculty_id: int | None, leg: str | None = None
@@ -150,21 +150,21 @@ class ServerMetrics(Collector):
         if leg in VERBS:
             self.on_registrar(leg, status)
         else:
-            self._count(status, pattern, faculty_id)
+            self._count_result(status, pattern, faculty_id)
 
-    def _count(self, status: str, pattern: str, faculty_id: int | None) -> None:
+    def _count_result(self, status: str, pattern: str, faculty_id: int | None) -> None:
         """Count a result by status, messaging pattern and faculty.
 
         A series is added if a faculty uses a pattern other than its configured one.
         """
         key = status, pattern, faculty_id
-        if key not in self._results:
+        if key not in self._result_counts:
             if self._reload_faculties is not None and (now_s := time.monotonic()) >= self._next_reload_s:
-                self._faculties, self._next_reload_s = self._reload_faculties(), now_s + RELOAD_INTERVAL_S
-            key = status, pattern, faculty_id if faculty_id in self._faculties else None
-        self._results[key] = self._results.get(key, 0) + 1
+                self._pattern_by_faculty, self._next_reload_s = self._reload_faculties(), now_s + RELOAD_INTERVAL_S
+            key = status, pattern, faculty_id if faculty_id in self._pattern_by_faculty else None
+        self._result_counts[key] = self._result_counts.get(key, 0) + 1
 
-    def copies(self) -> int:
+    def committed_copies(self) -> int:
         """Return how many nodes currently hold the last committed event."""
         primary_role = self._replica.leading
         return 1 if primary_role is None else primary_role.copies_of(self._replica.node.commit_seq)
@@ -178,7 +178,7 @@ class ServerMetrics(Collector):
             "without a proposal: accepted in advance, denied, refused or repeated).",
             labels=["leg", "pattern"],
         )
-        for (leg, pattern), histogram in self._legs.items():
+        for (leg, pattern), histogram in self._stage_latencies.items():
             seconds.add_metric([leg, pattern], histogram.buckets(), histogram.sum)
         yield seconds
         results = CounterMetricFamily(
@@ -186,7 +186,7 @@ class ServerMetrics(Collector):
             "Results sent to clients. Faculties that are not in the configuration are labeled other.",
             labels=["status", "pattern", "faculty"],
         )
-        for (status, pattern, faculty_id), count in list(self._results.items()):
+        for (status, pattern, faculty_id), count in list(self._result_counts.items()):
             results.add_metric([status, pattern, OTHER if faculty_id is None else str(faculty_id)], count)
         yield results
         registrar = CounterMetricFamily(
@@ -195,16 +195,16 @@ class ServerMetrics(Collector):
             "(success is ACCEPTED), or release rooms (success is CANCELED).",
             labels=["verb", "status"],
         )
-        for (verb, status), count in list(self._registrars.items()):
+        for (verb, status), count in list(self._admin_result_counts.items()):
             registrar.add_metric([verb, status], count)
         yield registrar
-        yield _by_code(
+        yield _counter_by_code(
             "aulario_refusals",
             "Requests refused without effect, by code: BUSY (retry), FAILED (a server bug), LIMIT_REACHED (a "
             "quota is exhausted), NOT_ACTIVE (this server is not the primary).",
             self.refusals,
         )
-        yield _by_code(
+        yield _counter_by_code(
             "aulario_alerts",
             "Alerts recorded in the log, by code: LABS_EXHAUSTED, NOT_ENOUGH_ROOMS or OVERLOAD. Every server "
             "counts them, so take the maximum.",
@@ -231,10 +231,10 @@ class ServerMetrics(Collector):
         application = self._replica.node.fold.machines[machine.NAME]
         assert isinstance(application, RoomsMachine)
         terms = list(application.inventory.terms.values())
-        yield self._rooms(terms)
-        yield _bounds_used(application, terms)
+        yield self._room_gauges(terms)
+        yield _quota_usage_gauge(application, terms)
 
-    def _rooms(self, terms: list[Term]) -> GaugeMetricFamily:
+    def _room_gauges(self, terms: list[Term]) -> GaugeMetricFamily:
         """Count rooms by state.
 
         Classrooms that serve as mobile labs are also counted as held or confirmed (requirement A14).
@@ -245,18 +245,18 @@ class ServerMetrics(Collector):
             "(occupied only at some times) and closed add up to all rooms; mobile counts the classrooms used as labs.",
             labels=["term", "kind", "state"],
         )
-        for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._priority):
-            classrooms, labs = _occupancy(term)
+        for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._term_priority):
+            classrooms, labs = _read_occupancy(term)
             for kind, occupancy in (("classroom", classrooms), ("lab", labs)):
                 for state, count in occupancy._asdict().items():
                     rooms.add_metric([term.name, kind, state], count)
         return rooms
 
-    def _priority(self, term: Term) -> tuple[bool, int, int]:
-        return term.name in self._terms, (term.held | term.confirmed).bit_count(), term.number
+    def _term_priority(self, term: Term) -> tuple[bool, int, int]:
+        return term.name in self._configured_terms, (term.held | term.confirmed).bit_count(), term.number
 
 
-def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFamily:
+def _quota_usage_gauge(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFamily:
     """Build the gauge of how much of each limit on the server's state, such as open terms or transactions, is used.
 
     One program can use at most a third, one faculty at most half.
@@ -270,12 +270,12 @@ def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFam
     state, bounds = application.inventory, application.settings.bounds
     programs = (
         (state.shares.active_programs, bounds.programs_max),
-        (state.shares.largest_faculty(), bounds.programs_per_faculty_max),
+        (state.shares.most_programs_per_faculty(), bounds.programs_per_faculty_max),
         (len(state.programs), bounds.programs_ever_max),
     )
     for bound, used_amount, limit in (
         ("open_terms", len(terms), bounds.open_terms_max),
-        ("terms_ever", state.terms_ever, bounds.terms_ever_max),
+        ("terms_ever", state.opened_term_count, bounds.terms_ever_max),
         ("transactions", len(state.sessions) + len(state.holds), bounds.transactions_max),
         (
             "transactions_per_term",
@@ -290,14 +290,14 @@ def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFam
     return family
 
 
-def _by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricFamily:
+def _counter_by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricFamily:
     family = CounterMetricFamily(name, help_, labels=["code"])
     for code, count in list(counts.items()):
         family.add_metric([code], count)
     return family
 
 
-def _occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
+def _read_occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
     """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
     room_counts = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):

@@ -9,9 +9,9 @@ from typing import Any, Generic, Protocol, TypeAlias, TypeVar
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
-from nodes.rooms.server.worker_protocol import tagged
+from nodes.rooms.server.worker_protocol import to_tagged_tuple
 from nodes.rooms.wire.schema import RegistrarAnswer
-from nodes.transport.encoding import Encoding, Payload, join
+from nodes.transport.encoding import Encoding, Payload, pack_payloads
 from projections.rooms.commands import Days, Proposal
 
 S = TypeVar("S", bound=Hashable)
@@ -35,7 +35,7 @@ class WorkerPool(Protocol):
 class ClientExchange(Generic[S]):
     """One client payload, its reply destination and the replies collected so far.
 
-    A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After `open`,
+    A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After `set_messages`,
     `messages` iterates over the messages that have not been processed yet.
     """
 
@@ -70,7 +70,7 @@ class ClientExchange(Generic[S]):
         self.expected_answers = 0
         self.answers: list[Proposal | RegistrarAnswer] = []
 
-    def open(self, messages: Iterator[Any], total: int, encoding: Encoding, is_array: bool) -> Iterator[Any]:
+    def set_messages(self, messages: Iterator[Any], total: int, encoding: Encoding, is_array: bool) -> Iterator[Any]:
         """Store the parsed messages and release the raw payload. Return `messages`."""
         self.messages, self.expected_answers, self.encoding, self.is_array = messages, total, encoding, is_array
         self.payload = b""
@@ -94,21 +94,21 @@ class Outbox(Generic[S]):
 
     def __init__(self, workers: WorkerPool, *, for_all: bool) -> None:
         self._workers = workers
-        self._for_all = for_all
+        self._always_uses_workers = for_all
         self._pending_replies: dict[S, tuple[ClientExchange[S], list[bytes]]] = {}
         self._payloads: list[tuple[S, bytes]] = []
 
     def answer(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Queue one reply to a client's payload, encoding it in this process or in a worker."""
-        if exchange.pattern == "async" and not self._for_all:
-            self.put(exchange, answer)
+        if exchange.pattern == "async" and not self._always_uses_workers:
+            self.queue_encoded(exchange, answer)
             return
         exchange.answers.append(answer)
         if len(exchange.answers) == exchange.expected_answers:  # all replies to one payload are sent together
-            answers = [tagged(answer) for answer in exchange.answers]
+            answers = [to_tagged_tuple(answer) for answer in exchange.answers]
             self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
 
-    def put(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
+    def queue_encoded(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Encode a reply or a notice that a proposal expired, in this process and queue it."""
         message = wire.encode(answer, exchange.encoding)
         pending_replies = self._pending_replies.get(exchange.session)
@@ -127,7 +127,7 @@ class Outbox(Generic[S]):
             return payloads
         outbox, self._pending_replies = self._pending_replies, {}
         for session, (exchange, messages) in outbox.items():
-            session_payloads = join(messages, exchange.encoding) if exchange.is_array else messages
+            session_payloads = pack_payloads(messages, exchange.encoding) if exchange.is_array else messages
             payloads += [(session, payload) for payload in session_payloads]
         return payloads
 

@@ -34,7 +34,7 @@ from nodes.rooms.wire.schema import (
     TermChangeReply,
     TermClosedReply,
 )
-from nodes.transport.encoding import Encoding, whole
+from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -100,7 +100,7 @@ def unpack(data: bytes) -> tuple[Any, ...]:
     return unpacked
 
 
-def tagged(message: Any) -> tuple[Any, ...]:
+def to_tagged_tuple(message: Any) -> tuple[Any, ...]:
     """Convert a message to a tuple of its type tag and fields."""
     if type(message) is Res and isinstance(reason := message.reason, DetailedReason):
         return ("res", *message[:3], (str(reason), reason.code, reason.values), *message[4:])
@@ -110,8 +110,8 @@ def tagged(message: Any) -> tuple[Any, ...]:
     return (_TAG_OF[type(message)], *message)
 
 
-def untagged(tagged_message: tuple[Any, ...]) -> Any:
-    """Rebuild a message from the output of `tagged`."""
+def from_tagged_tuple(tagged_message: tuple[Any, ...]) -> Any:
+    """Rebuild a message from the output of `to_tagged_tuple`."""
     tag, *fields = tagged_message
     index = _REQUIREMENTS_INDEX.get(tag)
     if index is not None and fields[index] is not None:
@@ -129,11 +129,11 @@ def untagged(tagged_message: tuple[Any, ...]) -> Any:
         fields[5] = Receipt(*fields[5])
     elif tag == "settled":
         fields[2] = None if fields[2] is None else Receipt(*fields[2])
-        fields[3] = tuple(PlacementChange(*change).simplified() for change in fields[3])
+        fields[3] = tuple(PlacementChange(*change).as_simple_change() for change in fields[3])
     elif tag == "correct":
         fields[5] = tuple(Change(*change) for change in fields[5])
     elif tag == "placements":
-        fields[5] = tuple(PlacementChange(*change).simplified() for change in fields[5])
+        fields[5] = tuple(PlacementChange(*change).as_simple_change() for change in fields[5])
         fields[6] = None if fields[6] is None else tuple(starmap(Period, fields[6]))
         fields[7] = tuple(starmap(Amendment, fields[7]))
         fields[10] = tuple(starmap(RoomPeriod, fields[10]))
@@ -152,11 +152,13 @@ def decode_job(payload: bytes) -> tuple[str, bool, list[tuple[Any, ...]]]:
     return (
         decoded_payload.encoding.value,
         decoded_payload.is_array,
-        [tagged(message) for message in decoded_payload.messages],
+        [to_tagged_tuple(message) for message in decoded_payload.messages],
     )
 
 
 def encode_job(encoding: str, answers: tuple[tuple[Any, ...], ...]) -> bytes:
     """Encode all replies to one request as a single payload, in a worker."""
     wire_encoding = Encoding(encoding)
-    return whole([wire.encode(untagged(answer), wire_encoding) for answer in answers], wire_encoding)
+    return pack_single_payload(
+        [wire.encode(from_tagged_tuple(answer), wire_encoding) for answer in answers], wire_encoding
+    )

@@ -14,10 +14,10 @@ from nodes.rooms.wire.fields import (
     FieldError,
     FieldType,
     MessageSchema,
-    declare,
-    integer,
+    declare_message,
+    integer_type,
     is_nonempty,
-    list_of,
+    list_reader,
     read,
     write,
 )
@@ -42,7 +42,7 @@ ALL: Final = "todas"
 """The value of `horario` or `semanas` with which an amendment asks for all hours or all weeks."""
 
 
-def _nonempty(field_type: FieldType, *, allows_all: bool = False) -> FieldType:
+def _nonempty_type(field_type: FieldType, *, allows_all: bool = False) -> FieldType:
     """Return a variant of HOURS or WEEKS that refuses an empty list, which must never mean "always"."""
 
     def read_value(value: Any) -> Any:
@@ -69,21 +69,24 @@ def _check_period(period: Period | RoomPeriod, _fields: Mapping[str, Any]) -> No
 
 
 _DATE_OR_EMPTY: Final = FieldType(lambda value: "" if value == "" else DATE.read(value))
-_TIMES: Final = Field("horario", "hours", _nonempty(HOURS), ()), Field("semanas", "weeks", _nonempty(WEEKS), 0)
+_TIMES: Final = (
+    Field("horario", "hours", _nonempty_type(HOURS), ()),
+    Field("semanas", "weeks", _nonempty_type(WEEKS), 0),
+)
 _OWNER: Final = Field("faculty_id", "faculty_id", ID), Field("transaccion", "transaction_id", NONEMPTY)
-_PERIOD: Final = declare(Period, None, *_TIMES, rule=_check_period)
-_CHANGE: Final = declare(
+_PERIOD: Final = declare_message(Period, None, *_TIMES, rule=_check_period)
+_CHANGE: Final = declare_message(
     PlacementChange, None, *_OWNER, Field("de", "room", TEXT), Field("a", "to", TEXT, None), *_TIMES
 )
-_CLOSURE: Final = declare(
+_CLOSURE: Final = declare_message(
     RoomPeriod, None, Field("aula", "room", NONEMPTY), Field("cerrada", "closes", BOOL), *_TIMES, rule=_check_period
 )
-_AMENDMENT: Final = declare(
+_AMENDMENT: Final = declare_message(
     Amendment, None,
     *_OWNER,
-    Field("puestos", "seats", integer(0, SEATS_MAX), None),
-    Field("horario", "hours", _nonempty(HOURS, allows_all=True), None),
-    Field("semanas", "weeks", _nonempty(WEEKS, allows_all=True), None),
+    Field("puestos", "seats", integer_type(0, SEATS_MAX), None),
+    Field("horario", "hours", _nonempty_type(HOURS, allows_all=True), None),
+    Field("semanas", "weeks", _nonempty_type(WEEKS, allows_all=True), None),
     Field("desde", "first", _DATE_OR_EMPTY, None),
     Field("hasta", "last", _DATE_OR_EMPTY, None),
     Field("fechas", "dates", DATED_SPANS, None),
@@ -108,27 +111,27 @@ class _Dismissal(NamedTuple):
     transaction_id: str
 
 
-_DISMISSAL: Final = declare(_Dismissal, None, *_OWNER)
+_DISMISSAL: Final = declare_message(_Dismissal, None, *_OWNER)
 
 PERIODS: Final = FieldType(
-    list_of(lambda value: _read_map(_PERIOD, value), "period", 1, PERIODS_MAX),
+    list_reader(lambda value: _read_map(_PERIOD, value), "period", 1, PERIODS_MAX),
     lambda periods: [write(_PERIOD, period) for period in periods],
 )
 PLACEMENT_CHANGES: Final = FieldType(
     # One change can result in several, so a reply may have more than a request.
-    list_of(lambda value: _read_map(_CHANGE, value).simplified(), "change", 0, 8 * PLACEMENT_CHANGES_MAX),
+    list_reader(lambda value: _read_map(_CHANGE, value).as_simple_change(), "change", 0, 8 * PLACEMENT_CHANGES_MAX),
     lambda changes: [write(_CHANGE, PlacementChange(*change)) for change in changes],
 )
 CLOSURES: Final = FieldType(
-    list_of(lambda value: _read_map(_CLOSURE, value), "closure", 0, PLACEMENT_CHANGES_MAX),
+    list_reader(lambda value: _read_map(_CLOSURE, value), "closure", 0, PLACEMENT_CHANGES_MAX),
     lambda closures: [write(_CLOSURE, closure) for closure in closures],
 )
 AMENDMENTS: Final = FieldType(
-    list_of(lambda value: _read_map(_AMENDMENT, value), "amendment", 0, PLACEMENT_CHANGES_MAX),
+    list_reader(lambda value: _read_map(_AMENDMENT, value), "amendment", 0, PLACEMENT_CHANGES_MAX),
     lambda amendments: [write(_AMENDMENT, amendment) for amendment in amendments],
 )
 DISMISSALS: Final = FieldType(
-    list_of(lambda value: tuple(_read_map(_DISMISSAL, value)), "request", 0, PLACEMENT_CHANGES_MAX),
+    list_reader(lambda value: tuple(_read_map(_DISMISSAL, value)), "request", 0, PLACEMENT_CHANGES_MAX),
     lambda dismissals: [write(_DISMISSAL, dismissal) for dismissal in dismissals],
 )
 
@@ -139,5 +142,5 @@ def _read_break(value: Any) -> tuple[str, str, str]:
     return DATE.read(value[0]), DATE.read(value[1]), value[2]
 
 
-DATES: Final = FieldType(list_of(DATE.read, "date", 0, BREAKS_MAX))
-BREAKS: Final = FieldType(list_of(_read_break, "break", 0, BREAKS_MAX))
+DATES: Final = FieldType(list_reader(DATE.read, "date", 0, BREAKS_MAX))
+BREAKS: Final = FieldType(list_reader(_read_break, "break", 0, BREAKS_MAX))

@@ -15,11 +15,11 @@ from nodes.rooms.wire.fields import (
     Field,
     FieldError,
     FieldType,
-    declare,
-    list_of,
+    declare_message,
+    list_reader,
     read,
-    record,
-    value_that,
+    record_type,
+    validated_type,
     write,
 )
 from nodes.rooms.wire.messages import DirectoryRequest
@@ -39,19 +39,19 @@ FACULTIES_AT_ONCE_MAX: Final = 250
 """Maximum number of faculties that one message adds, so that they fit in one event."""
 
 
-def _hex_digits(count: int) -> FieldType:
+def _hex_type(count: int) -> FieldType:
     pattern = re.compile(f"[0-9a-f]{{{count}}}")
     rule = f"must be {count} lowercase hexadecimal digits"
-    return value_that("hex", rule, lambda value: type(value) is str and pattern.fullmatch(value) is not None)
+    return validated_type("hex", rule, lambda value: type(value) is str and pattern.fullmatch(value) is not None)
 
 
-def _pairs(first: FieldType, second: FieldType, noun: str, min_length: int, max_length: int) -> FieldType:
+def _pair_list_type(first: FieldType, second: FieldType, noun: str, min_length: int, max_length: int) -> FieldType:
     def read_pair(value: Any) -> tuple[Any, Any]:
         if type(value) is not list or len(value) != 2:
             raise ValueError("must be a list of two values")
         return first.read(value[0]), second.read(value[1])
 
-    return FieldType(list_of(read_pair, noun, min_length, max_length), lambda pairs: list(map(list, pairs)))
+    return FieldType(list_reader(read_pair, noun, min_length, max_length), lambda pairs: list(map(list, pairs)))
 
 
 def _check_grant(grant: Grant, _fields: Mapping[str, Any]) -> None:
@@ -61,17 +61,17 @@ def _check_grant(grant: Grant, _fields: Mapping[str, Any]) -> None:
         raise FieldError("alcance", "must be empty for a feed, and only for a feed")
 
 
-_GRANT_ID: Final = _hex_digits(ID_LENGTH)
-_HASH: Final = _hex_digits(64)
-_KIND: Final = value_that("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
+_GRANT_ID: Final = _hex_type(ID_LENGTH)
+_HASH: Final = _hex_type(64)
+_KIND: Final = validated_type("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
 
-_GRANT: Final = declare(
+_GRANT: Final = declare_message(
     Grant, None,
     Field("id", "id", _GRANT_ID),
     Field("clase", "kind", _KIND),
     Field("nombre", "name", NONEMPTY),
     Field("hash", "secret_hash", _HASH),
-    Field("alcance", "scope", _pairs(NONEMPTY, TEXT, "principal", 0, SCOPE_MAX), ()),
+    Field("alcance", "scope", _pair_list_type(NONEMPTY, TEXT, "principal", 0, SCOPE_MAX), ()),
     Field("creador", "creator", TEXT, ""),
     Field("maquina", "machine", TEXT, ""),
     Field("creada", "created_us", NUMBER, 0),
@@ -83,34 +83,34 @@ _GRANT: Final = declare(
 )  # fmt: skip
 
 _CHANGES: Final = (
-    declare(events.DirectoryActivated, "activar"),
-    declare(events.GrantCreated, "conceder", Field("concesion", "grant", record(_GRANT))),
-    declare(
+    declare_message(events.DirectoryActivated, "activar"),
+    declare_message(events.GrantCreated, "conceder", Field("concesion", "grant", record_type(_GRANT))),
+    declare_message(
         events.LinkRedeemed, "canjear",
         Field("id", "grant_id", _GRANT_ID),
         Field("sesion", "session_hash", _HASH),
         Field("vence", "expires_us", NUMBER),
     ),
-    declare(
+    declare_message(
         events.GrantsRevoked, "revocar",
-        Field("ids", "grant_ids", FieldType(list_of(_GRANT_ID.read, "id", 1, REVOKED_AT_ONCE_MAX), list)),
+        Field("ids", "grant_ids", FieldType(list_reader(_GRANT_ID.read, "id", 1, REVOKED_AT_ONCE_MAX), list)),
         Field("reason", "reason", NAME),
     ),
-    declare(
+    declare_message(
         events.KeyRevoked, "revocar_clave",
         Field("titular", "principal", NONEMPTY),
         Field("huella", "fingerprint", NONEMPTY),
     ),
-    declare(
+    declare_message(
         events.FacultiesAdded, "facultades",
-        Field("facultades", "faculties", _pairs(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
+        Field("facultades", "faculties", _pair_list_type(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
     ),
-    declare(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
-    declare(
+    declare_message(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
+    declare_message(
         events.ImportStarted, "importar",
         Field("lista", "import_id", NAME),
         Field("semester", "term", NAME),
-        Field("facultades", "faculty_ids", FieldType(list_of(ID.read, "id", 1, Quotas().faculties_max), list)),
+        Field("facultades", "faculty_ids", FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)),
     ),
 )  # fmt: skip
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
@@ -124,7 +124,7 @@ def _read_change(value: Any) -> Any:
     return read(_SCHEMA_BY_TAG[tag], value)
 
 
-DIR: Final = declare(
+DIR: Final = declare_message(
     DirectoryRequest,
     "DIR",
     Field("transaction_id", "transaction_id", NONEMPTY),

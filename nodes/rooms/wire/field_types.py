@@ -16,20 +16,20 @@ from nodes.rooms.wire.fields import (
     Field,
     FieldError,
     FieldType,
-    declare,
-    integer,
+    declare_message,
+    integer_type,
     is_text,
-    or_null,
+    nullable,
     read,
-    record,
-    value_that,
+    record_type,
+    validated_type,
     write,
 )
 from nodes.rooms.wire.messages import STATUSES
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Change, DetailedReason
 from projections.rooms.domain.attribution import CHANNELS, Attribution
-from projections.rooms.domain.catalog import OwningFaculty, Room, kept_rooms, room_fault
+from projections.rooms.domain.catalog import OwningFaculty, Room, reserved_rooms_by_faculty, room_error
 from projections.rooms.domain.limits import (
     CHANGES_MAX,
     HOLD_MS_MAX,
@@ -48,16 +48,16 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
     hour_texts,
-    hours_of,
+    parse_meeting_times,
+    parse_week_ranges,
     week_texts,
-    weeks_of,
 )
 
-ID: Final = integer(0, ID_MAX)
-ROOM_COUNT: Final = integer(0, ROOMS_PER_REQUEST_MAX)
-NUMBER: Final = integer(0, (1 << 63) - 1, "must be a non-negative integer")
-HOLD_MS: Final = integer(HOLD_MS_MIN, HOLD_MS_MAX)
-STATUS: Final = value_that(
+ID: Final = integer_type(0, ID_MAX)
+ROOM_COUNT: Final = integer_type(0, ROOMS_PER_REQUEST_MAX)
+NUMBER: Final = integer_type(0, (1 << 63) - 1, "must be a non-negative integer")
+HOLD_MS: Final = integer_type(HOLD_MS_MIN, HOLD_MS_MAX)
+STATUS: Final = validated_type(
     "status", f"must be one of {', '.join(STATUSES)}", lambda value: value in STATUSES, Literal[STATUSES]
 )
 
@@ -87,7 +87,7 @@ def _read_labels(value: Any) -> tuple[str, ...]:
 
 
 _are_strings: Final = frozenset([str]).issuperset
-_cached_hours_of: Final = lru_cache(maxsize=4_096)(hours_of)
+_cached_hours_of: Final = lru_cache(maxsize=4_096)(parse_meeting_times)
 """A term's requests repeat few patterns of hours, and each is decoded several times."""
 
 
@@ -100,7 +100,7 @@ def _read_hours(value: Any) -> Hours:
 def _read_weeks(value: Any) -> Weeks:
     if type(value) is not list or not all(type(text) is str for text in value):
         raise ValueError(WEEKS_RULE)
-    return weeks_of(value)
+    return parse_week_ranges(value)
 
 
 HOURS: Final = FieldType(_read_hours, hour_texts, words=f"up to {MEETINGS_MAX} texts such as `MO 08:00-09:50`")
@@ -110,7 +110,7 @@ ROOM_IDS: Final = FieldType(
     _read_rooms, words="room ids", annotation=Annotated[tuple[_RoomId, ...], Meta(max_length=ROOMS_MAX)]
 )
 LABELS: Final = FieldType(_read_labels, words=f"up to {LABELS_ASKED_MAX} labels")
-OPTIONAL_NAME: Final = or_null(NAME)
+OPTIONAL_NAME: Final = nullable(NAME)
 _ANSWERS: Final = {"ACCEPT": True, "REJECT": False}
 
 
@@ -128,8 +128,8 @@ def _check_attribution(attribution: Attribution, _fields: Mapping[str, Any]) -> 
         raise FieldError("autor", "a person or token needs both a name (nombre) and a channel (via)")
 
 
-_CHANNEL: Final = value_that("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
-ATTRIBUTION: Final = record(declare(
+_CHANNEL: Final = validated_type("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
+ATTRIBUTION: Final = record_type(declare_message(
     Attribution, None,
     Field("nombre", "name", NAME, ""),
     Field("via", "via", _CHANNEL, ""),
@@ -163,11 +163,11 @@ class _ReasonFields(NamedTuple):
     values: dict[str, Any] | None
 
 
-_REASON_FIELDS: Final = declare(
+_REASON_FIELDS: Final = declare_message(
     _ReasonFields, None,
-    Field("reason", "text", or_null(TEXT), None),
-    Field("motivo", "code", or_null(NONEMPTY), None),
-    Field("valores", "values", or_null(FieldType(_read_reason_values)), None),
+    Field("reason", "text", nullable(TEXT), None),
+    Field("motivo", "code", nullable(NONEMPTY), None),
+    Field("valores", "values", nullable(FieldType(_read_reason_values)), None),
 )  # fmt: skip
 
 
@@ -193,7 +193,7 @@ REASON: Final = FieldType(_read_reason, _write_reason)
 _SEPARATOR: Final = "\t"
 
 
-def text_of(room: Room) -> str:
+def format_room_entry(room: Room) -> str:
     """Format a room as a tab-separated entry in a request to open a term (ABR).
 
     The rooms that it is joined from and the faculties that it is reserved for are sent in separate fields.
@@ -209,7 +209,7 @@ class _FacultyRooms(NamedTuple):
     rooms: tuple[str, ...]
 
 
-_RESERVED_ROOMS: Final = declare(
+_RESERVED_ROOMS: Final = declare_message(
     _FacultyRooms, None,
     Field("faculty_id", "faculty_id", ID),
     Field("facultad", "faculty", NAME),
@@ -252,7 +252,7 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
         seat_count = int(seats) if seats.isascii() and seats.isdigit() else -1
         parts, kept_for = tuple(joined_rooms.get(room_id, ())), tuple(sorted(faculties_by_room.get(room_id, ())))
         room = Room(room_id, kind, building, seat_count, labels=tuple(labels), parts=parts, kept_for=kept_for)
-        if error := room_fault(room, seats):
+        if error := room_error(room, seats):
             raise FieldError("aulas", f"room {number}: {error}")
         rooms.append(room)
     for name, by_room in (("unidas", joined_rooms), ("reservadas", faculties_by_room)):
@@ -265,10 +265,13 @@ def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
     joined_rooms = {room.id: list(room.parts) for room in rooms if room.parts}
     reservations = [
         write(_RESERVED_ROOMS, _FacultyRooms(*faculty, tuple(rooms[position].id for position in positions)))
-        for faculty, positions in kept_rooms(rooms)
+        for faculty, positions in reserved_rooms_by_faculty(rooms)
     ]
     optional_fields = {"unidas": joined_rooms, "reservadas": reservations}
-    return {"aulas": list(map(text_of, rooms)), **{name: value for name, value in optional_fields.items() if value}}
+    return {
+        "aulas": list(map(format_room_entry, rooms)),
+        **{name: value for name, value in optional_fields.items() if value},
+    }
 
 
 ROOM_LIST: Final = FieldType(_read_room_list, _write_room_list)
@@ -282,7 +285,7 @@ def _read_renamed(value: Any) -> tuple[tuple[str, str], ...]:
 
 RENAMED_ROOMS: Final = FieldType(_read_renamed, dict)
 
-_CHANGE: Final = declare(
+_CHANGE: Final = declare_message(
     Change, None,
     Field("faculty_id", "faculty_id", ID),
     Field("transaccion", "transaction_id", NONEMPTY),

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import convert, defstruct
 
-from projections.rooms.domain.tuple_compatibility import builder
+from projections.rooms.domain.tuple_compatibility import tuple_builder
 
 REQUIRED: Final[Any] = object()
 """The sentinel default that marks a field as required."""
@@ -46,7 +46,7 @@ def generate_reader(kind: type[Any], steps: Sequence[ReadStep]) -> Callable[[Map
             value_1 = read_1(fields['recibo']) if 'recibo' in fields else default_1
             return build((simple.status, value_1))
     """
-    namespace: dict[str, Any] = {"convert": convert, "build": builder(kind)}
+    namespace: dict[str, Any] = {"convert": convert, "build": tuple_builder(kind)}
     values = [f"default_{position}" for position in range(len(kind._fields))]
     namespace.update(zip(values, map(kind._field_defaults.get, kind._fields), strict=True))
     simple_fields: list[Any] = []
@@ -65,7 +65,7 @@ def generate_reader(kind: type[Any], steps: Sequence[ReadStep]) -> Callable[[Map
             lines.append(f"value_{position} = read_{position}(fields[{name!r}]){otherwise}")
     namespace["Simple"] = defstruct(kind.__name__, simple_fields, kw_only=True)
     lines.append(f"return build(({''.join(f'{value}, ' for value in values)}))")
-    return _define("read", "fields", lines if simple_fields else lines[1:], namespace)
+    return _compile_function("read", "fields", lines if simple_fields else lines[1:], namespace)
 
 
 def generate_writer(type_tag: str | None, steps: Sequence[WriteStep], length: int) -> Callable[[Any], dict[str, Any]]:
@@ -92,12 +92,14 @@ def generate_writer(type_tag: str | None, steps: Sequence[WriteStep], length: in
         condition = "" if default is REQUIRED else f"if {attribute} is not default_{number}: "
         lines.append(condition + (f"fields |= {value}" if isinstance(name, tuple) else f"fields[{name!r}] = {value}"))
     unpacking = f"[{', '.join(f'value_{position}' for position in range(length))}] = message"
-    return _define(
+    return _compile_function(
         "write", "message", [unpacking, f"fields = {{{', '.join(first_items)}}}", *lines, "return fields"], namespace
     )
 
 
-def _define(name: str, parameter: str, lines: Sequence[str], namespace: dict[str, Any]) -> Callable[[Any], Any]:
+def _compile_function(
+    name: str, parameter: str, lines: Sequence[str], namespace: dict[str, Any]
+) -> Callable[[Any], Any]:
     source = "\n    ".join([f"def {name}({parameter}):", *lines])
     exec(compile(source, f"<generated {name}>", "exec"), namespace)
     function: Callable[[Any], Any] = namespace[name]

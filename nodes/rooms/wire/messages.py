@@ -25,7 +25,7 @@ from projections.rooms.commands import (
     Reserve,
     RoomPeriod,
 )
-from projections.rooms.decisions.field_validation import spoken
+from projections.rooms.decisions.field_validation import format_field_name
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
@@ -263,7 +263,9 @@ class InvalidMessage(NamedTuple):
 
         Its reason is truncated, because a field's name can exceed the length limit.
         """
-        return Res(self.transaction_id, INVALID, BAD_FIELD, f"{spoken(self.field)}: {self.reason}"[:TEXT_CHARS_MAX])
+        return Res(
+            self.transaction_id, INVALID, BAD_FIELD, f"{format_field_name(self.field)}: {self.reason}"[:TEXT_CHARS_MAX]
+        )
 
 
 class DroppedMessage(NamedTuple):

@@ -19,12 +19,12 @@ from nodes.rooms.wire.messages import (
     TermChangeReply,
 )
 from projections.rooms.commands import ACCEPTED, BAD_FIELD, RELEASED, Amendment, Days, Proposal, Reserve
-from projections.rooms.decisions.field_validation import spoken
+from projections.rooms.decisions.field_validation import format_field_name
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
 
 _OLDER_AMENDMENT_FIELDS: Final = Amendment._fields.index("first")
 
-_OLDER_REFUSALS: Final = ("tipo: must be SOL", f"{spoken('horario')}: must be at most")
+_OLDER_REFUSALS: Final = ("tipo: must be SOL", f"{format_field_name('horario')}: must be at most")
 """How older releases refuse an unknown type tag, and a map in `horario`."""
 
 
@@ -54,11 +54,15 @@ def too_old_refusal(request: AnyMessage, reply: AnyMessage) -> Res | None:
     return reply._replace(reason=f"the {process} is too old for {subject}; nothing was changed. Upgrade it and retry")
 
 
-def days_of(request: AnyMessage) -> Days | None:
+def echoed_days(request: AnyMessage) -> Days | None:
     """Return the days that a server repeats in its reply, or None if the request has none of the newer fields."""
     if isinstance(request, Reserve):
         requirements = request.fit or ANY
-        return Days(requirements.since, requirements.first, requirements.last) if requirements.is_extended else None
+        return (
+            Days(requirements.since, requirements.first, requirements.last)
+            if requirements.has_extended_fields
+            else None
+        )
     if isinstance(request, ReleaseRequest) and (request.since or request.first or request.by_import):
         return Days(request.since, request.first)
     if isinstance(request, PlacementsRequest) and (request.since or request.first or request.last):

@@ -21,11 +21,11 @@ from nodes.rooms.wire.fields import (
     FieldError,
     FieldType,
     MessageSchema,
-    declare,
-    integer,
+    declare_message,
+    integer_type,
     is_text,
-    list_of,
-    or_null,
+    list_reader,
+    nullable,
     read,
     write,
 )
@@ -58,7 +58,7 @@ from projections.rooms.domain.term_calendar import parse_date
 # --- Values
 
 
-def _text_format(parse: Callable[[str], Any], example: str) -> Callable[[Any], Any]:
+def _text_reader(parse: Callable[[str], Any], example: str) -> Callable[[Any], Any]:
     """Return a reader for texts that `parse` accepts, whose error message shows an example."""
 
     def read_value(value: Any) -> Any:
@@ -82,10 +82,10 @@ def _parse_earlier_seats(text: str) -> tuple[str, int]:
 def _list_type(
     read_item: Callable[[Any], Any], write_item: Callable[[Any], str], noun: str, max_length: int
 ) -> FieldType:
-    return FieldType(list_of(read_item, noun, 0, max_length), lambda items: list(map(write_item, items)))
+    return FieldType(list_reader(read_item, noun, 0, max_length), lambda items: list(map(write_item, items)))
 
 
-def _named_texts(count_max: int, bytes_max: int) -> FieldType:
+def _named_texts_type(count_max: int, bytes_max: int) -> FieldType:
     """Return the type of a map from names to texts.
 
     A text that is longer than TEXT_CHARS_MAX is sent as a list of pieces, because older releases drop a reply with a
@@ -137,34 +137,34 @@ def _read_date(value: Any) -> Any:
 
 DATE: Final = FieldType(_read_date, words="date")
 DATED_SPANS: Final = _list_type(
-    _text_format(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
+    _text_reader(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
     dated_span_text,
     "meeting",
     DATES_MAX,
 )
-SCHEDULE: Final = _list_type(_text_format(parse_span, "MO 08:00-09:50 1-7,9"), span_text, "meeting", SCHEDULE_MAX)
+SCHEDULE: Final = _list_type(_text_reader(parse_span, "MO 08:00-09:50 1-7,9"), span_text, "meeting", SCHEDULE_MAX)
 CANCELLED_DAYS: Final = _list_type(DATE.read, str, "date", _DAYS_MAX)
 EARLIER_SEATS: Final = _list_type(
-    _text_format(_parse_earlier_seats, "2026-10-14 40"), lambda step: f"{step[0]} {step[1]}", "enrollment", _DAYS_MAX
+    _text_reader(_parse_earlier_seats, "2026-10-14 40"), lambda step: f"{step[0]} {step[1]}", "enrollment", _DAYS_MAX
 )
-DETAILS: Final = _named_texts(DETAILS_MAX, DETAILS_BYTES_MAX)
-CHANGED_DETAILS: Final = _named_texts(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MAX)
+DETAILS: Final = _named_texts_type(DETAILS_MAX, DETAILS_BYTES_MAX)
+CHANGED_DETAILS: Final = _named_texts_type(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MAX)
 """The details of an amendment, which may remove all existing ones and add as many."""
 
-ORIGIN: Final = _named_texts(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
-SERIES: Final = _named_texts(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
+ORIGIN: Final = _named_texts_type(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
+SERIES: Final = _named_texts_type(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
 FURTHER_NAMES: Final = FieldType(
-    list_of(_read_further_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
+    list_reader(_read_further_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
 )
 
 # --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set
 
 _BASIC_FIELDS: Final = (
-    Field("puestos", "seats", or_null(integer(1, SEATS_MAX), 0), 0, "the minimum capacity of each room"),
+    Field("puestos", "seats", nullable(integer_type(1, SEATS_MAX), 0), 0, "the minimum capacity of each room"),
     Field("requiere", "needs", LABELS, (), "features that each room must have"),
     Field("prefiere", "wishes", LABELS, (), "rooms with more of these are preferred"),
     Field("horario", "hours", HOURS, (), "weekly meeting times, or [a map with dates](#dates); defaults to all week"),
-    Field("grupo", "group", or_null(NAME, ""), "", "distinguishes a program's requests, such as course sections"),
+    Field("grupo", "group", nullable(NAME, ""), "", "distinguishes a program's requests, such as course sections"),
     Field("semanas", "weeks", WEEKS, 0, "the weeks of the term in which the meetings take place, numbered from 1"),
     Field("tambien", "also", FURTHER_NAMES, (), "further names of cross-listed sections that share the rooms"),
 )
@@ -186,10 +186,10 @@ _PRIMARY_FIELDS: Final = (
 _STATED_DATES: Final = ("desde", "hasta", "fechas")
 _WEEKLY: Final = "semanal"
 
-FIT: Final = declare(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS)
+FIT: Final = declare_message(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS)
 """The requirements that a sender sets."""
 
-_RESOLVED: Final = declare(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS, *_PRIMARY_FIELDS)
+_RESOLVED: Final = declare_message(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS, *_PRIMARY_FIELDS)
 
 
 def _read_requirements(schema: MessageSchema, fields: Mapping[str, Any]) -> Requirements | None:
@@ -201,7 +201,7 @@ def _read_requirements(schema: MessageSchema, fields: Mapping[str, Any]) -> Requ
     return None if requirements == ANY else requirements
 
 
-def _read_requested(fields: Mapping[str, Any]) -> Requirements | None:
+def _read_requested_requirements(fields: Mapping[str, Any]) -> Requirements | None:
     if FIT.names.isdisjoint(fields):
         return None
     for name in _STATED_DATES:
@@ -221,7 +221,7 @@ def _read_requested(fields: Mapping[str, Any]) -> Requirements | None:
         raise FieldError(_WEEKLY if name == "horario" else name, rule) from None
 
 
-def _write_requested(requirements: Requirements) -> dict[str, Any]:
+def _write_requested_requirements(requirements: Requirements) -> dict[str, Any]:
     fields = write(FIT, requirements)
     if not fields.keys().isdisjoint(_STATED_DATES):
         dates = {name: fields.pop(name) for name in _STATED_DATES if name in fields}
@@ -233,7 +233,9 @@ def _field_names(schema: MessageSchema) -> tuple[str, ...]:
     return tuple(str(field.name) for field in schema.fields)
 
 
-REQUESTED: Final = Field(_field_names(FIT), "fit", FieldType(_read_requested, _write_requested), None)
+REQUESTED: Final = Field(
+    _field_names(FIT), "fit", FieldType(_read_requested_requirements, _write_requested_requirements), None
+)
 RESOLVED: Final = Field(
     _field_names(_RESOLVED), "fit", FieldType(partial(_read_requirements, _RESOLVED), partial(write, _RESOLVED)), None
 )

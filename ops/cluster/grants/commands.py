@@ -9,38 +9,38 @@ from es.errors import LogError
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import ROOMS, ClusterConfig
 from nodes.keys.principals import Principal
-from nodes.keys.public_keys import has_revoked
+from nodes.keys.public_keys import is_principal_revoked
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
-from ops.config.web_address import local_interface
-from ops.log.most_recent_log import choose_log
-from ops.log.reader import place_of, read_committed
-from ops.log.subprocess_reader import from_child
-from ops.terminal.account import command_user
+from ops.config.web_address import local_web_interface
+from ops.log.most_recent_log import choose_longest_log
+from ops.log.reader import path_for_crash_message, replay_committed_events
+from ops.log.subprocess_reader import call_in_child_process
+from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.wrapping import echo
 from projections.rooms.directory.state import Directory
 from projections.rooms.history.store import RequestHistory
 
 
-def open_log(config: ClusterConfig) -> GrantLog:
+def open_grant_log(config: ClusterConfig) -> GrantLog:
     """Read the directory from the longest log on this machine, if there is one. Raises LogError or CommandExit."""
     logs = [server.data for server in config.servers if (server.data / DATA_FILE).exists()]
 
     def read_directory() -> Directory:
-        source = choose_log(config, logs)
-        return read_committed(source.data_dir, RequestHistory(), source.held).directory
+        source = choose_longest_log(config, logs)
+        return replay_committed_events(source.data_dir, RequestHistory(), source.held).directory
 
-    directory = from_child(place_of(logs), read_directory) if logs else Directory()
-    return GrantLog(config, directory, local_interface(config).name, command_user())
-
-
-def open_store(config: ClusterConfig, directory: Path) -> GrantStore:
-    return GrantStore(config, directory, open_log(config))
+    directory = call_in_child_process(path_for_crash_message(logs), read_directory) if logs else Directory()
+    return GrantLog(config, directory, local_web_interface(config).name, invoking_user_name())
 
 
-def warn_if_local(is_shared: bool, effect: str) -> None:
+def open_grant_store(config: ClusterConfig, directory: Path) -> GrantStore:
+    return GrantStore(config, directory, open_grant_log(config))
+
+
+def warn_if_not_replicated(is_shared: bool, effect: str) -> None:
     """Warn that a change, whose `effect` is such as "the token works", has not reached the other machines."""
     if not is_shared:
         echo(
@@ -50,18 +50,20 @@ def warn_if_local(is_shared: bool, effect: str) -> None:
         )
 
 
-def end_grants_of_keys(config: ClusterConfig, directory: Path, owner: Principal, fingerprints: Sequence[str]) -> None:
+def log_key_revocations(config: ClusterConfig, directory: Path, owner: Principal, fingerprints: Sequence[str]) -> None:
     """Log the revocation of keys on which sessions and tokens may depend."""
     has_server = any(server.data.exists() for server in config.servers)
     if config.application != ROOMS or owner.kind not in ROLES or not fingerprints or not has_server:
         return
     try:
-        log = open_log(config)
+        log = open_grant_log(config)
     except (LogError, CommandExit):  # the key is already revoked, so the web interface must still forward that
         log = None
     store = GrantStore(config, directory, log or GrantLog(config))
-    if has_revoked(config.keys, owner):
+    if is_principal_revoked(config.keys, owner):
         # Grants survive the replacement of a machine, so some depend on keys that are no longer on the allow-list.
-        fingerprints = sorted({*fingerprints, *(grant.keys[owner] for grant in store.all() if grant.keys.get(owner))})
+        fingerprints = sorted(
+            {*fingerprints, *(grant.keys[owner] for grant in store.list_valid_grants() if grant.keys.get(owner))}
+        )
     is_shared = store.revoke_keys(owner, fingerprints) and log is not None
-    warn_if_local(is_shared, "the key's sessions and tokens end")
+    warn_if_not_replicated(is_shared, "the key's sessions and tokens end")

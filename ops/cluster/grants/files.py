@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import quote, unquote
 
-from nodes.keys.key_file import flush_directory, make_directory, malformed, read, store, strings_in
+from nodes.keys.key_file import flush_directory, make_directory, malformed_key_error, parse_fields, read, store
 from nodes.rooms.principals import Principal, principal
 from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
 from ops.cluster.sign_in_codes import web_directory
@@ -35,7 +35,7 @@ class GrantFiles:
     """Read and write the files. Methods raise OSError, or KeysError for a damaged file."""
 
     def __init__(self, directory: Path) -> None:
-        self._root = web_directory(directory)
+        self._root_directory = web_directory(directory)
 
     def write(self, grant: Grant) -> None:
         fields = {"name": quote(grant.name), "created_us": str(grant.created_us)}
@@ -44,12 +44,12 @@ class GrantFiles:
             fields["kind"] = grant.subject
         else:
             fields["keys"] = " ".join(f"{quote(str(owner), safe=':/*')}={key}" for owner, key in grant.keys.items())
-        self._store(_FOLDERS[grant.kind], grant.hash, fields)
+        self._write_file(_FOLDERS[grant.kind], grant.hash, fields)
 
     def get(self, kind: str, secret_hash: str) -> Grant | None:
-        path = self._root / _FOLDERS[kind] / secret_hash
+        path = self._root_directory / _FOLDERS[kind] / secret_hash
         try:
-            fields = strings_in(path, read(path)[1])
+            fields = parse_fields(path, read(path)[1])
         except FileNotFoundError:
             return None
         try:
@@ -64,22 +64,22 @@ class GrantFiles:
                 creator=unquote(fields.get("creator", "")),
             )
         except (KeyError, ValueError):
-            raise malformed(path, f"it does not describe a {kind}; delete it") from None
+            raise malformed_key_error(path, f"it does not describe a {kind}; delete it") from None
         with suppress(FileNotFoundError):
             return grant._replace(used_us=os.stat(f"{path}.used").st_mtime_ns // 1_000)
         return grant
 
-    def names(self) -> list[tuple[str, str]]:
+    def list_kinds_and_hashes(self) -> list[tuple[str, str]]:
         """Return the kind and hash of each grant."""
-        return [(kind, name) for kind, folder in _FOLDERS.items() for name in self._list(folder)]
+        return [(kind, name) for kind, folder in _FOLDERS.items() for name in self._list_file_names(folder)]
 
-    def has_had(self, kind: str) -> bool:
+    def has_ever_stored(self, kind: str) -> bool:
         """Return whether a grant of this kind was ever stored on this machine."""
-        return (self._root / _FOLDERS[kind]).exists()
+        return (self._root_directory / _FOLDERS[kind]).exists()
 
     def mark_used(self, link: Grant) -> bool:
         """Record that a link was used. Return False if it already was."""
-        folder = self._root / _FOLDERS[LINK]
+        folder = self._root_directory / _FOLDERS[LINK]
         try:
             os.close(os.open(folder / f"{link.hash}.used", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
         except FileExistsError:
@@ -89,15 +89,15 @@ class GrantFiles:
 
     def delete(self, grant: Grant) -> None:
         # The marker goes last: without it, a used link would work again.
-        self._delete(_FOLDERS[grant.kind], grant.hash)
-        self._delete(_FOLDERS[grant.kind], f"{grant.hash}.used")
+        self._delete_file(_FOLDERS[grant.kind], grant.hash)
+        self._delete_file(_FOLDERS[grant.kind], f"{grant.hash}.used")
 
     def add_revocation(self, grant_id: str, reason: str, by: Attribution | None) -> None:
         by = by or Attribution()
-        self._store(_REVOKED, grant_id, {"reason": reason, "name": quote(by.name), "via": by.via})
+        self._write_file(_REVOKED, grant_id, {"reason": reason, "name": quote(by.name), "via": by.via})
 
     def is_revoked(self, grant_id: str) -> bool:
-        return os.path.exists(f"{self._root}/{_REVOKED}/{grant_id}")  # every request gets here
+        return os.path.exists(f"{self._root_directory}/{_REVOKED}/{grant_id}")  # every request gets here
 
     def revocations(self) -> dict[str, tuple[str, Attribution]]:
         """Return the reason and author of each revocation by grant id."""
@@ -107,49 +107,49 @@ class GrantFiles:
         }
 
     def delete_revocation(self, grant_id: str) -> None:
-        self._delete(_REVOKED, grant_id)
+        self._delete_file(_REVOKED, grant_id)
 
     def add_key_revocation(self, owner: Principal, fingerprint: str) -> None:
-        self._store(_REVOKED_KEYS, fingerprint, {"owner": quote(str(owner))})
+        self._write_file(_REVOKED_KEYS, fingerprint, {"owner": quote(str(owner))})
 
     def is_key_revoked(self, fingerprint: str) -> bool:
-        return bool(fingerprint) and os.path.exists(f"{self._root}/{_REVOKED_KEYS}/{fingerprint}")
+        return bool(fingerprint) and os.path.exists(f"{self._root_directory}/{_REVOKED_KEYS}/{fingerprint}")
 
     def key_revocations(self) -> dict[str, Principal]:
         """Return the owner of each revoked key by fingerprint."""
         return {key: principal(unquote(fields["owner"])) for key, fields in self._read_all(_REVOKED_KEYS)}
 
     def delete_key_revocation(self, fingerprint: str) -> None:
-        self._delete(_REVOKED_KEYS, fingerprint)
+        self._delete_file(_REVOKED_KEYS, fingerprint)
 
     @contextmanager
-    def locked(self) -> Iterator[None]:
+    def exclusive_lock(self) -> Iterator[None]:
         """Exclude other commands and pages on this machine."""
-        make_directory(self._root, 0o700)
-        descriptor = os.open(self._root, os.O_RDONLY)
+        make_directory(self._root_directory, 0o700)
+        descriptor = os.open(self._root_directory, os.O_RDONLY)
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX)
             yield
         finally:
             os.close(descriptor)
 
-    def _store(self, folder: str, name: str, fields: dict[str, str]) -> None:
-        make_directory(self._root, 0o700)
-        store(self._root / folder / name, fields, directory_mode=0o700, mode=0o600)
+    def _write_file(self, folder: str, name: str, fields: dict[str, str]) -> None:
+        make_directory(self._root_directory, 0o700)
+        store(self._root_directory / folder / name, fields, directory_mode=0o700, mode=0o600)
 
-    def _delete(self, folder: str, name: str) -> None:
+    def _delete_file(self, folder: str, name: str) -> None:
         with suppress(FileNotFoundError):
-            (self._root / folder / name).unlink()
-            flush_directory(self._root / folder)
+            (self._root_directory / folder / name).unlink()
+            flush_directory(self._root_directory / folder)
 
-    def _list(self, folder: str) -> list[str]:
+    def _list_file_names(self, folder: str) -> list[str]:
         try:
-            return [name for name in os.listdir(self._root / folder) if "." not in name]
+            return [name for name in os.listdir(self._root_directory / folder) if "." not in name]
         except FileNotFoundError:
             return []
 
     def _read_all(self, folder: str) -> Iterator[tuple[str, Mapping[str, str]]]:
-        for name in self._list(folder):
-            path = self._root / folder / name
+        for name in self._list_file_names(folder):
+            path = self._root_directory / folder / name
             with suppress(FileNotFoundError):  # forwarded in the meantime
-                yield name, strings_in(path, read(path)[1])
+                yield name, parse_fields(path, read(path)[1])

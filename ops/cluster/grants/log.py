@@ -40,7 +40,7 @@ class GrantLog:
         machine: str = "",
         user: Attribution | None = None,
     ) -> None:
-        self._config, self._machine, self.user = config, machine, user
+        self._config, self._machine_name, self.user = config, machine, user
         self._directory = directory or Directory()
 
     @property
@@ -59,18 +59,18 @@ class GrantLog:
         """Return whether the primary may have grants that were not read here."""
         return False
 
-    def wait_for(self, receipt: Receipt) -> None:
+    def wait_for_receipt(self, receipt: Receipt) -> None:
         """Wait until `directory` has a change. A command reads it only once, so it does not wait."""
 
     def get(self, grant_id: str) -> Grant | None:
         logged = self.directory.grants.get(grant_id)
         return None if logged is None else grant_from_log(logged)
 
-    def names(self) -> list[tuple[str, str]]:
+    def list_kinds_and_hashes(self) -> list[tuple[str, str]]:
         """Return the kind and hash of each grant."""
         return [(grant.kind, grant.secret_hash) for grant in self._logged_grants()]
 
-    def link_hash_of(self, session_hash: str) -> str | None:
+    def find_link_hash(self, session_hash: str) -> str | None:
         return next((grant.secret_hash for grant in self._logged_grants() if grant.session_hash == session_hash), None)
 
     def _logged_grants(self) -> list[grants.Grant]:
@@ -90,22 +90,22 @@ class GrantLog:
             secret_hash=grant.hash,
             scope=tuple((str(owner), key) for owner, key in grant.keys.items()),
             creator=grant.creator,
-            machine=self._machine,
+            machine=self._machine_name,
             created_us=grant.created_us,
             expires_us=grant.expires_us,
             subject=grant.subject,
             redeemed_us=grant.used_us or 0,
         )
-        return self._send(events.GrantCreated(logged), by)
+        return self._send_change(events.GrantCreated(logged), by)
 
-    def redeem(self, link: Grant) -> bool:
+    def redeem_link(self, link: Grant) -> bool:
         """Log the session of a link that has `used_us` and `session_hash`. Return False if it has another session.
 
         Raises NoPrimary.
         """
         try:
             change = events.LinkRedeemed(link.id, link.session_hash, link.expires_us)
-            is_answered = self._send(change, Attribution(link.name, link.kind))
+            is_answered = self._send_change(change, Attribution(link.name, link.kind))
         except ChangeRejected:
             return False
         if not is_answered:
@@ -115,15 +115,15 @@ class GrantLog:
     def revoke(self, grant_ids: Sequence[str], reason: str, by: Attribution | None = None) -> bool:
         for start in range(0, len(grant_ids), grants.REVOKED_AT_ONCE_MAX):
             chunk = tuple(grant_ids[start : start + grants.REVOKED_AT_ONCE_MAX])
-            if not self._send(events.GrantsRevoked(chunk, reason), by):
+            if not self._send_change(events.GrantsRevoked(chunk, reason), by):
                 return False
         return True
 
     def revoke_key(self, owner: Principal, fingerprint: str) -> bool:
-        return self._send(events.KeyRevoked(str(owner), fingerprint), None)
+        return self._send_change(events.KeyRevoked(str(owner), fingerprint), None)
 
-    def _send(self, change: events.DirectoryChange, by: Attribution | None) -> bool:
-        config, sender = self._config, principals.web(self._machine)
+    def _send_change(self, change: events.DirectoryChange, by: Attribution | None) -> bool:
+        config, sender = self._config, principals.web(self._machine_name)
         if config.security == CURVE and not has_secret(config.keys, sender):
             sender = _LOCAL_OPERATOR
         try:
@@ -140,7 +140,7 @@ class GrantLog:
         assert isinstance(answer, Res), "only a request about a term gets another reply"
         if answer.status == ACCEPTED:
             if answer.receipt is not None:
-                self.wait_for(answer.receipt)
+                self.wait_for_receipt(answer.receipt)
             return True
         if answer.status == UNAVAILABLE and answer.code != LIMIT_REACHED:
             return False

@@ -1,6 +1,6 @@
 """Create, find, redeem and revoke grants, with or without a primary.
 
-A change is sent to the primary and also written to a file, so that it applies on this machine at once. `forward` sends
+A change is sent to the primary and also written to a file, so that it applies on this machine at once. `forward_to_primary` sends
 what the primary did not confirm, and deletes each file once the local log has its contents.
 """
 
@@ -45,7 +45,7 @@ class GrantStore:
 
     def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog) -> None:
         self.log, self.files = log, GrantFiles(directory)
-        self._allowed_dir = str(allowed_directory(config.keys)) if config.security == CURVE else None
+        self._allow_list_directory = str(allowed_directory(config.keys)) if config.security == CURVE else None
         self._unconfirmed_sessions: dict[str, str] = {}
         """Session secrets by link id, for a retry after the primary's reply was lost."""
         self._unlogged_cookies: dict[str, str] = {}
@@ -55,24 +55,26 @@ class GrantStore:
 
     def find(self, kind: str, secret_hash: str) -> Grant | None:
         """Return a grant without its revoked keys, or None if it gives no access."""
-        grant = self._current(kind, secret_hash)
+        grant = self._find_current_grant(kind, secret_hash)
         return grant if grant is not None and (kind == FEED or grant.keys) else None
 
     def find_session(self, cookie: str) -> Grant | None:
         """Return the link whose logged session has this cookie, or None if there is none or it has ended."""
-        link_hash = self.log.link_hash_of(hash_secret(cookie))
+        link_hash = self.log.find_link_hash(hash_secret(cookie))
         return None if link_hash is None else self.find(LINK, link_hash)
 
-    def all(self, kind: str | None = None) -> list[Grant]:
+    def list_valid_grants(self, kind: str | None = None) -> list[Grant]:
         """Return the grants that have not expired or been revoked, oldest first. Some may have no keys left."""
-        names = self.files.names()  # before the log, because `forward` moves grants from the files to the log
-        names += self.log.names()
-        grants = [self._current(*name) for name in dict.fromkeys(names) if kind in (None, name[0])]
+        names = (
+            self.files.list_kinds_and_hashes()
+        )  # before the log, because `forward_to_primary` moves grants from the files to the log
+        names += self.log.list_kinds_and_hashes()
+        grants = [self._find_current_grant(*name) for name in dict.fromkeys(names) if kind in (None, name[0])]
         return sorted(filter(None, grants), key=lambda grant: grant.created_us)
 
-    def created_on(self, machine: str) -> list[Grant]:
+    def grants_created_on(self, machine: str) -> list[Grant]:
         """Return the logged grants that were created on the machine of this server."""
-        return [grant for grant in self.all() if grant.machine == machine]
+        return [grant for grant in self.list_valid_grants() if grant.machine == machine]
 
     def is_revoked(self, grant_id: str) -> bool:
         return self.files.is_revoked(grant_id) or self.log.is_revoked(grant_id)
@@ -82,11 +84,13 @@ class GrantStore:
 
     def is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
         """Return whether a key is on this machine's allow-list, or no key is needed."""
-        if self._allowed_dir is None or not fingerprint:
+        if self._allow_list_directory is None or not fingerprint:
             return True
-        return os.path.exists(f"{self._allowed_dir}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
+        return os.path.exists(
+            f"{self._allow_list_directory}/{file_name(owner)}.{fingerprint}.toml"
+        )  # every request gets here
 
-    def _current(self, kind: str, secret_hash: str) -> Grant | None:
+    def _find_current_grant(self, kind: str, secret_hash: str) -> Grant | None:
         grant_id = grant_id_of(secret_hash)
         if self.is_revoked(grant_id):
             return None
@@ -118,7 +122,7 @@ class GrantStore:
         return is_logged or not self.log.is_active
 
     def _delete_expired_links(self) -> None:
-        for kind, secret_hash in self.files.names():
+        for kind, secret_hash in self.files.list_kinds_and_hashes():
             if kind == LINK and (link := self.files.get(kind, secret_hash)) is not None and link.has_expired:
                 self.files.delete(link)
 
@@ -128,7 +132,7 @@ class GrantStore:
         feed = Grant(FEED, hash_secret(code), name, now_us(), subject=subject, creator=creator)
         return NewFeed(feed, f"{FEED_PATH}{code}.ics", self.create(feed, by))
 
-    def redeem(self, link: Grant) -> str | None:
+    def redeem_link(self, link: Grant) -> str | None:
         """Start a link's session in an activated cluster. Return its secret, or None if the link was already used.
 
         Raises NoPrimary: only the primary can rule out that another machine accepts the same link.
@@ -140,14 +144,14 @@ class GrantStore:
         # `pop` gives an unconfirmed secret to only one of several simultaneous attempts.
         secret = self._unconfirmed_sessions.pop(link.id, None) or SESSION_PREFIX + secrets.token_urlsafe(24)
         try:
-            is_first = self.log.redeem(link._replace(used_us=now_us(), session_hash=hash_secret(secret)))
+            is_first = self.log.redeem_link(link._replace(used_us=now_us(), session_hash=hash_secret(secret)))
         except NoPrimary:
             self._unconfirmed_sessions[link.id] = secret
             raise
         return secret if is_first else None
 
-    def adopt_cookie(self, link: Grant, cookie: str) -> None:
-        """Have `forward` log the hash of a cookie that only this machine can verify, once the cluster is activated."""
+    def queue_cookie_for_logging(self, link: Grant, cookie: str) -> None:
+        """Have `forward_to_primary` log the hash of a cookie that only this machine can verify, once the cluster is activated."""
         if not link.session_hash:
             self._unlogged_cookies[link.hash] = hash_secret(cookie)
 
@@ -181,7 +185,7 @@ class GrantStore:
         except ChangeRejected:
             return True  # for example, it was revoked; the primary will then reject its requests too
 
-    def forward(self) -> None:
+    def forward_to_primary(self) -> None:
         """Send this machine's files to the primary, revocations first. Stop when it does not reply."""
         if self.log.is_active and self._forward_revocations() and self._forward_grants():
             self._forward_cookies()
@@ -200,7 +204,7 @@ class GrantStore:
         return True
 
     def _forward_grants(self) -> bool:
-        for kind, secret_hash in self.files.names():
+        for kind, secret_hash in self.files.list_kinds_and_hashes():
             try:
                 stored = self.files.get(kind, secret_hash)
             except KeysError:
@@ -217,7 +221,7 @@ class GrantStore:
         for link_hash, session_hash in list(self._unlogged_cookies.items()):
             if (link := self.find(LINK, link_hash)) is not None:
                 try:
-                    self.log.redeem(link._replace(session_hash=session_hash))
+                    self.log.redeem_link(link._replace(session_hash=session_hash))
                 except NoPrimary:
                     return
             del self._unlogged_cookies[link_hash]

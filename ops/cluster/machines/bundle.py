@@ -31,7 +31,7 @@ _HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
 _HEADER_BYTES_MAX: Final = 100
 
 
-def pack(contents: Path, path: Path) -> None:
+def pack_bundle(contents: Path, path: Path) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
     partial = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
@@ -39,15 +39,15 @@ def pack(contents: Path, path: Path) -> None:
             attach_path_to_errors(path),
             open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file,
         ):
-            archive_offset = file.write(_header("0" * 64))
+            archive_offset = file.write(_bundle_header("0" * 64))
             with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
                 for member in sorted(contents.rglob("*")):
                     if member.is_file():
                         archive.write(member, member.relative_to(contents))
             file.seek(archive_offset)
-            checksum = _checksum_of_rest(file)
+            checksum = _checksum_of_remaining_bytes(file)
             file.seek(0)
-            file.write(_header(checksum))
+            file.write(_bundle_header(checksum))
             file.flush()
             os.fsync(file.fileno())
         partial.replace(path)
@@ -55,7 +55,7 @@ def pack(contents: Path, path: Path) -> None:
         partial.unlink(missing_ok=True)
 
 
-def unpack(path: Path, contents: Path) -> None:
+def unpack_bundle(path: Path, contents: Path) -> None:
     """Extract a bundle into `contents`, readable only by this user. Raise CommandExit if it is not an intact bundle."""
     with path.open("rb") as file:
         header = _HEADER.fullmatch(file.readline(_HEADER_BYTES_MAX))
@@ -64,7 +64,7 @@ def unpack(path: Path, contents: Path) -> None:
             raise CommandExit(f"{path} is not a bundle, or its beginning is damaged; {remedy}", INTEGRITY)
         if int(header[1]) != FORMAT:
             raise CommandExit(f"{path} was written by a newer version; install that version on this machine", USAGE)
-        if _checksum_of_rest(file) != header[2].decode():
+        if _checksum_of_remaining_bytes(file) != header[2].decode():
             raise CommandExit(f"{path} is damaged or incomplete: its checksum does not match; copy it again", INTEGRITY)
         with zipfile.ZipFile(file) as archive:
             archive.extractall(contents)
@@ -72,11 +72,11 @@ def unpack(path: Path, contents: Path) -> None:
         member.chmod(0o700 if member.is_dir() else 0o600)
 
 
-def _header(checksum: str) -> bytes:
+def _bundle_header(checksum: str) -> bytes:
     return f"aulario-bundle {FORMAT} {checksum}\n".encode()
 
 
-def _checksum_of_rest(file: IO[bytes]) -> str:
+def _checksum_of_remaining_bytes(file: IO[bytes]) -> str:
     digest = hashlib.sha256()
     while chunk := file.read(1 << 20):
         digest.update(chunk)

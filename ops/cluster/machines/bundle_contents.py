@@ -17,12 +17,12 @@ from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from ops.cluster.machines import bundle
 from ops.config.directory import RESTORED_FROM_FILE, config_path
-from ops.config.machines import MACHINE_FILE, Machine, machines_of
+from ops.config.machines import MACHINE_FILE, Machine, list_machines
 from ops.log.program_ids import ProgramIds
 from ops.terminal.wrapping import echo
 
 
-def principals_on(machine: Machine, config: ClusterConfig) -> list[Principal]:
+def machine_principals(machine: Machine, config: ClusterConfig) -> list[Principal]:
     """Return the principals for which a machine has secret keys: its processes, and the users of its commands."""
     owners = [principals.WITNESS] if machine.has_witness else []
     for server in machine.servers:
@@ -75,14 +75,14 @@ def write_bundles(
 
     If the preferred server has a log there, it goes into that server's bundle, with the web interface's files.
     """
-    machines = machines_of(config)
+    machines = list_machines(config)
     with TemporaryDirectory() as temporary:
         shared_keys = Path(temporary, "keys")
         copy_public_keys(config.keys, shared_keys)
         contents = {machine.name: Path(temporary, f"machine-{machine.name}") for machine in machines}
         for machine in machines:
             keys = contents[machine.name] / bundle.KEYS
-            public_keys = create_machine_keys(keys, principals_on(machine, config), AllowList(shared_keys))
+            public_keys = create_machine_keys(keys, machine_principals(machine, config), AllowList(shared_keys))
             replace_machine_keys(shared_keys, machine.name, public_keys)
 
         bundles = {output / f"{machine.name}{bundle.SUFFIX}": machine for machine in machines}
@@ -97,7 +97,7 @@ def write_bundles(
                 (root / bundle.LOG / DATA_FILE).symlink_to(preferred.data / DATA_FILE)
                 if (directory / "web").exists():
                     shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
-            bundle.pack(root, path)
+            bundle.pack_bundle(root, path)
     return bundles
 
 

@@ -21,10 +21,10 @@ from ops.cluster.machines import bundle
 from ops.cluster.systemd_units import write_units
 from ops.config.directory import config_path
 from ops.config.local_servers import is_local_host
-from ops.config.machines import Machine, joined_machine
-from ops.config.sample_faculties import faculty_names
+from ops.config.machines import Machine, machine_of_directory
+from ops.config.sample_faculties import sample_faculty_names
 from ops.log.copying import restore_log
-from ops.log.program_ids import create_registry
+from ops.log.program_ids import create_program_registry
 from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
 from ops.terminal.options import FILE_THERE, directory_option, pasteable_command, pasteable_option
 from ops.terminal.wrapping import echo
@@ -46,14 +46,14 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
       aulario join a.bundle --dir /srv/aulario/cluster --systemd
     """
     directory = directory.absolute()
-    _refuse_data_in(directory)
+    _require_empty_directory(directory)
     with TemporaryDirectory() as temporary:
         contents = Path(temporary)
-        bundle.unpack(path, contents)
+        bundle.unpack_bundle(path, contents)
         if not (contents / bundle.CLUSTER).exists():
             raise CommandExit(f"{path} has only public keys; pass it to `aulario accept-machine`", USAGE)
-        config = load(config_path(contents / bundle.CLUSTER), {}, {}, root=directory, names=faculty_names())
-        machine = joined_machine(contents / bundle.CLUSTER, config)
+        config = load(config_path(contents / bundle.CLUSTER), {}, {}, root=directory, names=sample_faculty_names())
+        machine = machine_of_directory(contents / bundle.CLUSTER, config)
         assert machine is not None, "every bundle names its machine"
         _check_address(path, machine)
 
@@ -63,14 +63,14 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
         if machine.has_witness:
             targets.append(config.witness.data)
         for target in targets:
-            _refuse_data_in(target)
+            _require_empty_directory(target)
         existing = {target for target in targets if target.exists()}
         try:
-            _install(contents, config, machine, directory)
+            _install_bundle(contents, config, machine, directory)
             unit_paths = write_units(config, directory) if systemd else []
         except BaseException:
             for target in targets:
-                _remove_installed(target, keep_directory=target in existing)
+                _remove_installed_files(target, keep_directory=target in existing)
             raise
 
     echo(f"{directory}: {machine.description} of cluster {config.cluster_id}")
@@ -84,15 +84,15 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
     echo(f"{path} contains secret keys; delete it and its copies", err=True)
 
 
-def _data_in(directory: Path) -> list[Path]:
+def _list_existing_entries(directory: Path) -> list[Path]:
     """Return a directory's entries, except bundles and the `lost+found` of a newly mounted disk."""
     if not directory.is_dir():
         return []
     return sorted(path for path in directory.iterdir() if path.suffix != bundle.SUFFIX and path.name != "lost+found")
 
 
-def _refuse_data_in(directory: Path) -> None:
-    if entries := _data_in(directory):
+def _require_empty_directory(directory: Path) -> None:
+    if entries := _list_existing_entries(directory):
         raise CommandExit(
             f"{directory} already has data ({entries[0].name}); move it aside, or choose another --dir", REFUSED
         )
@@ -113,7 +113,7 @@ def _check_address(path: Path, machine: Machine) -> None:
         )
 
 
-def _install(contents: Path, config: ClusterConfig, machine: Machine, directory: Path) -> None:
+def _install_bundle(contents: Path, config: ClusterConfig, machine: Machine, directory: Path) -> None:
     """Create the directories of a machine. The configuration comes last, so an interrupted join cannot be started."""
     settings = config_path(contents / bundle.CLUSTER).rename(config_path(contents))
     shutil.copytree(contents / bundle.CLUSTER, directory, copy_function=_copy_durably, dirs_exist_ok=True)
@@ -126,7 +126,7 @@ def _install(contents: Path, config: ClusterConfig, machine: Machine, directory:
     if machine.has_witness:
         initialise_witness(config)
     for faculty in machine.faculties:
-        create_registry(faculty.data, json.loads((contents / bundle.PROGRAMS / str(faculty.id)).read_bytes()))
+        create_program_registry(faculty.data, json.loads((contents / bundle.PROGRAMS / str(faculty.id)).read_bytes()))
     _copy_durably(settings, config_path(directory))
     flush_directory(directory)
 
@@ -136,10 +136,10 @@ def _copy_durably(source: str | Path, target: str | Path) -> None:
         os.fsync(file.fileno())
 
 
-def _remove_installed(directory: Path, *, keep_directory: bool) -> None:
+def _remove_installed_files(directory: Path, *, keep_directory: bool) -> None:
     if not keep_directory:
         shutil.rmtree(directory, ignore_errors=True)
-    for path in _data_in(directory):
+    for path in _list_existing_entries(directory):
         if path.is_dir():
             shutil.rmtree(path)
         else:

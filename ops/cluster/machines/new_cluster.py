@@ -12,20 +12,20 @@ from typing import Any
 import click
 
 from nodes.config.cluster import SERVERS_MIN
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.config.jetstream import JetStreamConfig
 from nodes.config.schema import ENGINE, checked_table
 from ops.cluster.machines.bundle import SUFFIX
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
-from ops.config.directory import config_path, prepare, write_whole
-from ops.config.machines import WITNESS, with_hosts
+from ops.config.directory import config_path, prepare_cluster, write_file_atomically
+from ops.config.machines import WITNESS, config_with_hosts
 from ops.terminal.exit_codes import REFUSED, CommandExit
 
 
 def create_bundles(
     output: Path, hosts: Mapping[str, str], nats_urls: Sequence[str], nats_credentials: Path | None, **options: Any
 ) -> None:
-    """Write a bundle for each machine into `output`. `options` are those of `prepare`."""
+    """Write a bundle for each machine into `output`. `options` are those of `prepare_cluster`."""
     for name in hosts:
         if (path := output / f"{name}{SUFFIX}").exists():
             raise CommandExit(f"{path} already exists; use it, or delete the old bundles to start over", REFUSED)
@@ -34,15 +34,15 @@ def create_bundles(
 
     with TemporaryDirectory() as temporary:
         directory = Path(temporary)
-        config = prepare(directory, overrides={}, **options)
+        config = prepare_cluster(directory, overrides={}, **options)
         if nats_urls:
             urls = checked_table({"urls": list(nats_urls)}, "engine.", ENGINE)["urls"]
             credentials = None
             if nats_credentials is not None:
                 credentials = shutil.copyfile(nats_credentials, directory / "nats.creds")
             config = replace(config, engine=JetStreamConfig(urls, config.cluster_id, credentials=credentials))
-        config = with_hosts(config, hosts)
-        write_whole(config_path(directory), render(config, directory, for_editing=True))
+        config = config_with_hosts(config, hosts)
+        write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
         output.mkdir(parents=True, exist_ok=True)
         bundles = write_bundles(config, directory, output, {})
     click.echo(f"cluster {config.cluster_id}")

@@ -16,9 +16,9 @@ import click
 
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.prometheus.configuration import prometheus_yml
-from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, rules_yml
-from ops.config.directory import config_in_force, write_whole
+from ops.cluster.prometheus.configuration import render_prometheus_yml
+from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, render_rules_yml
+from ops.config.directory import config_in_force, write_file_atomically
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
 
@@ -49,14 +49,14 @@ RETENTION: Final = ("--storage.tsdb.retention.time=15d", "--storage.tsdb.retenti
 READY_LIMIT_S: Final = 1.0
 
 
-def listen_port(config: ClusterConfig) -> int:
+def prometheus_port(config: ClusterConfig) -> int:
     """Return the port of the Prometheus server that `aulario up --observe` runs."""
     return PORT if config.base_port is None else config.base_port + BASE_PORTS - 1
 
 
-def observed_url(config: ClusterConfig) -> str:
+def prometheus_url(config: ClusterConfig) -> str:
     """Return the URL of the Prometheus server that `aulario up --observe` runs."""
-    return f"http://{HOST}:{listen_port(config)}"
+    return f"http://{HOST}:{prometheus_port(config)}"
 
 
 def is_ready(config: ClusterConfig) -> bool:
@@ -65,7 +65,7 @@ def is_ready(config: ClusterConfig) -> bool:
     Rates need a sample from before the first request, and the first scrape comes several seconds after startup.
     """
     try:
-        with urlopen(f"{observed_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
+        with urlopen(f"{prometheus_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
             targets = json.load(response)["data"]["activeTargets"]
     except (OSError, ValueError):
         return False
@@ -82,7 +82,7 @@ def grafana_command(url: str) -> str:
     return shlex.join([*arguments, GRAFANA_IMAGE])
 
 
-def program_path() -> str:
+def find_prometheus() -> str:
     """Return the path of the `prometheus` executable. Raise CommandExit if it is not installed."""
     path = shutil.which(PROGRAM)
     if path is None:
@@ -90,7 +90,7 @@ def program_path() -> str:
     return path
 
 
-def _check_port(port: int) -> None:
+def _require_free_port(port: int) -> None:
     """Raise CommandExit if the port is in use. Prometheus would bury that error among its log lines."""
     try:
         socket.create_server((HOST, port)).close()
@@ -106,8 +106,8 @@ def write_configuration(
     target = directory / "prometheus"
     target.mkdir(parents=True, exist_ok=True)
     for name in RULE_FILES:
-        write_whole(target / name, rules_yml(name, interval_s))
-    write_whole(target / "prometheus.yml", prometheus_yml(clusters, interval_s, web=web))
+        write_file_atomically(target / name, render_rules_yml(name, interval_s))
+    write_file_atomically(target / "prometheus.yml", render_prometheus_yml(clusters, interval_s, web=web))
     return target / "prometheus.yml"
 
 
@@ -134,7 +134,7 @@ def prometheus(
       aulario prometheus --dir cluster --interval-s 5 --write-only
     """
     directory = directory.absolute()
-    program = "" if write_only else program_path()
+    program = "" if write_only else find_prometheus()
     if parent is not None:
         die_with_parent(parent)
     config = config_in_force(directory)
@@ -142,13 +142,13 @@ def prometheus(
     if write_only:
         click.echo(write_configuration(directory, clusters, interval_s, web=not no_web))
         return
-    _check_port(listen_port(config))
+    _require_free_port(prometheus_port(config))
     config_file = write_configuration(directory, clusters, interval_s, web=not no_web)
     arguments = [
         program,
         f"--config.file={config_file}",
         f"--storage.tsdb.path={config_file.parent / 'data'}",
-        f"--web.listen-address={HOST}:{listen_port(config)}",
+        f"--web.listen-address={HOST}:{prometheus_port(config)}",
         *RETENTION,
     ]
     os.execv(program, arguments)

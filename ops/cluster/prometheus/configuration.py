@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.web_interfaces import web_interfaces
 from ops.cluster.prometheus.rules import RULE_FILES
-from ops.cluster.prometheus.yaml_text import Value, render
-from ops.cluster.status_polling import process_names
+from ops.cluster.prometheus.yaml_text import Value, render_yaml
+from ops.cluster.status_polling import urls_by_process_name
 
 SCRAPE_INTERVAL_S: Final = 5
 """Affects only the resolution of graphs: counters and histograms lose nothing between scrapes."""
@@ -33,23 +33,23 @@ class ScrapeTarget(NamedTuple):
         return {"cluster": self.cluster, "instance": self.instance}
 
 
-def _process_urls(config: ClusterConfig, *, web: bool) -> dict[str, str]:
+def _urls_by_process(config: ClusterConfig, *, web: bool) -> dict[str, str]:
     interfaces = {f"web-{interface.name}": interface.http for interface in web_interfaces(config) if web}
-    return process_names(config, with_standby=True) | interfaces
+    return urls_by_process_name(config, with_standby=True) | interfaces
 
 
-def scrape_targets(clusters: Sequence[ClusterConfig], *, web: bool = True) -> list[ScrapeTarget]:
+def list_scrape_targets(clusters: Sequence[ClusterConfig], *, web: bool = True) -> list[ScrapeTarget]:
     """Return every process of the clusters, ordered by job. Without `web`, omit the web interfaces."""
     return [
         ScrapeTarget(f"aulario-{kind}", config.cluster_id, name, url)
         for kind in KINDS
         for config in clusters
-        for name, url in _process_urls(config, web=web).items()
+        for name, url in _urls_by_process(config, web=web).items()
         if name.partition("-")[0] == kind
     ]
 
 
-def prometheus_yml(
+def render_prometheus_yml(
     clusters: Sequence[ClusterConfig], interval_s: int = SCRAPE_INTERVAL_S, alertmanager: str = "", *, web: bool = True
 ) -> str:
     """Return `prometheus.yml` for one or more clusters. It expects the rule files in the same directory.
@@ -59,14 +59,14 @@ def prometheus_yml(
     document: dict[str, Value] = {
         "global": {"scrape_interval": f"{interval_s}s", "evaluation_interval": f"{interval_s}s"},
         "rule_files": RULE_FILES,
-        "scrape_configs": list(_scrape_configs(scrape_targets(clusters, web=web))),
+        "scrape_configs": list(_build_scrape_configs(list_scrape_targets(clusters, web=web))),
     }
     if alertmanager:
         document["alerting"] = {"alertmanagers": [{"static_configs": [{"targets": [alertmanager]}]}]}
-    return render(document)
+    return render_yaml(document)
 
 
-def _scrape_configs(all_targets: Sequence[ScrapeTarget]) -> Iterator[Value]:
+def _build_scrape_configs(all_targets: Sequence[ScrapeTarget]) -> Iterator[Value]:
     for job, targets in groupby(all_targets, attrgetter("job")):
         groups: list[Value] = [
             {"targets": [":".join(map(str, http_address(target.url)))], "labels": {**target.labels}}

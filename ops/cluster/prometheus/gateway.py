@@ -23,7 +23,7 @@ from starlette.routing import Route
 
 from nodes.config.cluster import CHAT, http_address
 from ops.cluster.launcher import interrupt_on_signals
-from ops.cluster.prometheus.configuration import ScrapeTarget, scrape_targets
+from ops.cluster.prometheus.configuration import ScrapeTarget, list_scrape_targets
 from ops.config.directory import config_in_force
 
 FETCH_TIMEOUT_S: Final = 4
@@ -36,27 +36,29 @@ class MetricsGateway:
     """The gateway's routes. Raises ConfigError if the cluster's configuration cannot be loaded."""
 
     def __init__(self, directory: Path, *, chat: bool) -> None:
-        self._directories = [directory, *([directory / CHAT] if chat else [])]
-        self._targets = self._load_targets()
-        self.app = Starlette(routes=[Route("/targets", self._discover), Route("/metrics/{name:path}", self._scrape)])
+        self._cluster_directories = [directory, *([directory / CHAT] if chat else [])]
+        self._scrape_targets = self._load_targets()
+        self.app = Starlette(
+            routes=[Route("/targets", self._serve_target_discovery), Route("/metrics/{name:path}", self._proxy_scrape)]
+        )
 
     def _load_targets(self) -> dict[str, ScrapeTarget]:
-        clusters = [config_in_force(directory) for directory in self._directories]
-        return {f"{target.cluster}/{target.instance}": target for target in scrape_targets(clusters)}
+        clusters = [config_in_force(directory) for directory in self._cluster_directories]
+        return {f"{target.cluster}/{target.instance}": target for target in list_scrape_targets(clusters)}
 
-    def _discover(self, request: Request) -> Response:
-        self._targets = self._load_targets()  # the configuration may have changed
+    def _serve_target_discovery(self, request: Request) -> Response:
+        self._scrape_targets = self._load_targets()  # the configuration may have changed
         groups = [
             {
                 "targets": [request.url.netloc],  # the address at which this Prometheus reaches the gateway
                 "labels": {**target.labels, "job": target.job, "__metrics_path__": f"/metrics/{name}"},
             }
-            for name, target in self._targets.items()
+            for name, target in self._scrape_targets.items()
         ]
         return JSONResponse(groups)
 
-    async def _scrape(self, request: Request) -> Response:
-        target = self._targets.get(request.path_params["name"])
+    async def _proxy_scrape(self, request: Request) -> Response:
+        target = self._scrape_targets.get(request.path_params["name"])
         if target is None:
             return PlainTextResponse("no such process; /targets lists them\n", 404)
         metrics = await _fetch_metrics(target.url)

@@ -8,16 +8,16 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
-from ops.cluster.prometheus.command import listen_port, observed_url
+from ops.cluster.listen_address import IpAddress, format_host_and_port, is_exposed, listen_option, open_listeners
+from ops.cluster.prometheus.command import prometheus_port, prometheus_url
 from ops.config.directory import config_in_force
 from ops.terminal.options import directory_option, parent_option
 
 
-def metrics_warning(config: ClusterConfig, address: IpAddress | None) -> str:
+def exposed_metrics_warning(config: ClusterConfig, address: IpAddress | None) -> str:
     """Return the warning for a gateway that other machines may reach."""
     return (
-        f"warning: metrics are served on {host_and_port(address, listen_port(config))} without encryption or "
+        f"warning: metrics are served on {format_host_and_port(address, prometheus_port(config))} without encryption or "
         "a password; keep that port on a private network"
     )
 
@@ -43,8 +43,8 @@ def metrics(directory: Path, listen: IpAddress | None, chat: bool, parent: int |
     from ops.cluster.prometheus.gateway import MetricsGateway, serve
 
     config, gateway = config_in_force(directory), MetricsGateway(directory, chat=chat)
-    with listening("the metrics gateway", listen, listen_port(config)) as listeners:
+    with open_listeners("the metrics gateway", listen, prometheus_port(config)) as listeners:
         if is_exposed(listen):
-            click.echo(metrics_warning(config, listen), err=True)
-        click.echo(f"targets: {observed_url(config)}/targets")
+            click.echo(exposed_metrics_warning(config, listen), err=True)
+        click.echo(f"targets: {prometheus_url(config)}/targets")
         serve(gateway, listeners)

@@ -22,23 +22,23 @@ _FOR: Final = re.compile(r"(?<= for: )[0-9]+[smh]$", re.MULTILINE)
 _UNITS_S: Final = {"s": 1, "m": 60, "h": 3_600}
 
 
-def rules_yml(name: str, interval_s: int) -> str:
+def render_rules_yml(name: str, interval_s: int) -> str:
     """Return the text of a Prometheus rule file, with each query range covering at least `SCRAPES_MIN` scrapes."""
     text = (GRAFANA_DIRECTORY / "prometheus" / name).read_text(encoding="utf-8")
-    return "".join(_widen(rule, SCRAPES_MIN * interval_s) for rule in _RULE_START.split(text))
+    return "".join(_widen_query_ranges(rule, SCRAPES_MIN * interval_s) for rule in _RULE_START.split(text))
 
 
-def _widen(rule: str, range_min_s: int) -> str:
+def _widen_query_ranges(rule: str, range_min_s: int) -> str:
     """Widen a Prometheus rule's query ranges to at least `range_min_s` seconds.
 
     Its `for` duration grows by the same amount, because a single event now stays in range longer.
     """
-    added_s = max((range_min_s - _seconds(duration) for duration in _RANGE.findall(rule)), default=0)
+    added_s = max((range_min_s - _parse_duration_s(duration) for duration in _RANGE.findall(rule)), default=0)
     if added_s <= 0:
         return rule
-    rule = _RANGE.sub(lambda match: f"{max(_seconds(match[0]), range_min_s)}s", rule)
-    return _FOR.sub(lambda match: f"{_seconds(match[0]) + added_s}s", rule)
+    rule = _RANGE.sub(lambda match: f"{max(_parse_duration_s(match[0]), range_min_s)}s", rule)
+    return _FOR.sub(lambda match: f"{_parse_duration_s(match[0]) + added_s}s", rule)
 
 
-def _seconds(duration: str) -> int:
+def _parse_duration_s(duration: str) -> int:
     return int(duration[:-1]) * _UNITS_S[duration[-1]]

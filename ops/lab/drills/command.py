@@ -17,26 +17,26 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import PROGRAM_PATIENCE_US, WINDOW
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
-from ops.lab.consistency_check import ConsistencyReport, drain, head_seq, judge
-from ops.lab.drills.environments import DrillEnvironment, OpenLab, plain_lab
+from ops.lab.consistency_check import ConsistencyReport, check_consistency, drain_load, head_seq
+from ops.lab.drills.environments import DrillEnvironment, OpenLab, direct_link_environment
 from ops.lab.drills.fault_trial import (
     ClientCounts,
     ExpectedBehavior,
     FaultScenario,
     FaultTimeline,
     await_ready,
-    minority_results,
-    set_scene_at_full_load,
-    strike,
-    under_load,
+    count_minority_results,
+    inject_faults,
+    prepare_fault_context_under_load,
+    run_load_generators,
 )
-from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, both
+from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProcess, bidirectional_links
 from ops.lab.drills.rolling_restart import rolling_restart
-from ops.lab.drills.tcp_relay_environment import loopback_lab
+from ops.lab.drills.tcp_relay_environment import tcp_relay_environment
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
-from ops.terminal.streams import telling
+from ops.terminal.streams import report_outcome_if_stdout_fails
 
 FACULTIES: Final = 4
 """Two faculties use the async pattern and two use lbb."""
@@ -71,7 +71,7 @@ RESTART_COLUMNS: Final = ("requests", "results", "lost", "duplicates", "unknown"
 Command = TypeVar("Command", bound=Callable[..., Any])
 
 
-def _drill_options(command: Command) -> Command:
+def _add_drill_options(command: Command) -> Command:
     for option in (
         output_option(TABLE, JSON),
         click.option("--one-round-trip", is_flag=True, help="Accept proposals in advance, as new clusters do."),
@@ -101,7 +101,7 @@ def drill() -> None:
 
 
 @drill.command("kill-primary")
-@_drill_options
+@_add_drill_options
 @_engine_option
 def kill_primary(cycles: int, seed: int | None, output: str, engine: bool, one_round_trip: bool) -> None:
     """Kill the primary with SIGKILL under load; the backup must take over.
@@ -113,14 +113,14 @@ def kill_primary(cycles: int, seed: int | None, output: str, engine: bool, one_r
       aulario drill kill-primary --cycles 30 --one-round-trip
     """
     topology = FaultScenario("kill-primary", (KillProcess(FaultTarget.PRIMARY),), ExpectedBehavior.TAKEOVER)
-    open_lab = partial(plain_lab, engine=engine, one_round_trip=one_round_trip)
-    _run(topology, open_lab, hold_ms=0, cycles=cycles, seed=seed, output=output)
+    open_lab = partial(direct_link_environment, engine=engine, one_round_trip=one_round_trip)
+    _run_drill(topology, open_lab, hold_ms=0, cycles=cycles, seed=seed, output=output)
 
 
 @drill.command()
 @click.option("--for", "freeze_ms", type=click.IntRange(FREEZE_MS_MIN), default=FREEZE_MS, show_default=True,
               help="Duration of the freeze in milliseconds.")  # fmt: skip
-@_drill_options
+@_add_drill_options
 @_engine_option
 def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: bool, one_round_trip: bool) -> None:
     """Freeze the primary under load (SIGSTOP), then resume it; its late messages must have no effect.
@@ -133,12 +133,12 @@ def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: b
     topology = FaultScenario(
         "freeze", (PauseProcess(FaultTarget.PRIMARY, freeze_ms, freeze_ms),), ExpectedBehavior.TAKEOVER
     )
-    open_lab = partial(plain_lab, engine=engine, one_round_trip=one_round_trip)
-    _run(topology, open_lab, hold_ms=0, cycles=cycles, seed=seed, output=output)
+    open_lab = partial(direct_link_environment, engine=engine, one_round_trip=one_round_trip)
+    _run_drill(topology, open_lab, hold_ms=0, cycles=cycles, seed=seed, output=output)
 
 
 @drill.command()
-@_drill_options
+@_add_drill_options
 def partition(cycles: int, seed: int | None, output: str, one_round_trip: bool) -> None:
     """Isolate the primary from everything but the clients on its own host, which must get no results.
 
@@ -147,14 +147,14 @@ def partition(cycles: int, seed: int | None, output: str, one_round_trip: bool) 
       aulario drill partition
       aulario drill partition --cycles 5 -o json
     """
-    cut = CutLinks(both(FaultTarget.PRIMARY, FaultTarget.EVERYONE))
+    cut = CutLinks(bidirectional_links(FaultTarget.PRIMARY, FaultTarget.EVERYONE))
     topology = FaultScenario("partition", (cut,), ExpectedBehavior.TAKEOVER, minority=FaultTarget.PRIMARY)
-    open_lab = partial(loopback_lab, one_round_trip=one_round_trip)
-    _run(topology, open_lab, hold_ms=PARTITION_MS, cycles=cycles, seed=seed, output=output)
+    open_lab = partial(tcp_relay_environment, one_round_trip=one_round_trip)
+    _run_drill(topology, open_lab, hold_ms=PARTITION_MS, cycles=cycles, seed=seed, output=output)
 
 
 @drill.command("rolling-restart")
-@_drill_options
+@_add_drill_options
 def restart_all(cycles: int, seed: int | None, output: str, one_round_trip: bool) -> None:
     """Restart each process in turn with SIGTERM under load, waiting for the cluster to be in sync in between.
 
@@ -171,7 +171,7 @@ def restart_all(cycles: int, seed: int | None, output: str, one_round_trip: bool
     outcome, exit_code = "all guarantees held", OK
     if kept_directory is not None:
         outcome, exit_code = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept_directory}", INTEGRITY
-    with telling(outcome, exit_code):
+    with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)
         else:
@@ -201,7 +201,7 @@ class _DrillRun(NamedTuple):
     broken: list[str]
 
 
-def _run(
+def _run_drill(
     topology: FaultScenario, open_lab: OpenLab, *, hold_ms: int, cycles: int, seed: int | None, output: str
 ) -> None:
     seed = _start_drill(seed)
@@ -215,13 +215,13 @@ def _run(
         runs.append(run)
         if run.broken:
             break
-    summary = {"drill": topology.name, "cycles": sum(len(run.courses) for run in runs), **_summarize(runs),
+    summary = {"drill": topology.name, "cycles": sum(len(run.courses) for run in runs), **_summarize_runs(runs),
                "seconds": round(time.monotonic() - began_s, 1), "seed": seed,
                "one_round_trip": lab.config.uses_one_round_trip}  # fmt: skip
     outcome, exit_code = "all guarantees held", OK
     if run.broken:
         outcome, exit_code = f"{'; '.join(run.broken)}; the cluster is kept in {scratch.path}", INTEGRITY
-    with telling(outcome, exit_code):
+    with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)
         else:
@@ -238,34 +238,36 @@ def _run_cycles(
     rng = random.Random(seed)
     courses: list[FaultTimeline] = []
     minority = 0
-    with running_cluster(directory, lab.config, lab.surroundings) as cluster:
+    with running_cluster(directory, lab.config, lab.launch_options) as cluster:
         began_seq = head_seq(lab.config)
-        with under_load(lab, clients, seed) as loads:
+        with run_load_generators(lab, clients, seed) as loads:
             for _ in range(cycles):
-                fault_context = set_scene_at_full_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
-                course = strike(fault_context, topology, loads, hold_ms)
+                fault_context = prepare_fault_context_under_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
+                course = inject_faults(fault_context, topology, loads, hold_ms)
                 if not course.was_seen or course.first_reply_ms is None:
                     raise CommandExit(
                         f"no server took over from server {fault_context.primary}; see {directory}", UNREACHABLE
                     )
                 courses.append(course)
-                minority += minority_results(fault_context, topology, course, loads)
+                minority += count_minority_results(fault_context, topology, course, loads)
                 for load in loads:
-                    load.rush(0)
+                    load.skip_pauses(0)
                 click.echo(f"{topology.name}: {course.first_reply_ms:.0f} ms", err=True)
                 await_ready(cluster)
-            drain(lab.config, loads)
-        verdict = judge(lab.config, loads, began_seq)
-    violations = verdict.broken() + ([f"{minority} results came from an isolated primary"] if minority else [])
+            drain_load(lab.config, loads)
+        verdict = check_consistency(lab.config, loads, began_seq)
+    violations = verdict.violation_messages() + (
+        [f"{minority} results came from an isolated primary"] if minority else []
+    )
     return _DrillRun(courses, verdict, violations)
 
 
-def _summarize(runs: Sequence[_DrillRun]) -> dict[str, Any]:
+def _summarize_runs(runs: Sequence[_DrillRun]) -> dict[str, Any]:
     """Aggregate the statistics of all drill runs."""
     verdicts = [run.verdict for run in runs]
     return {
         "requests": sum(verdict.requests for verdict in verdicts),
-        "results": sum(verdict.results for verdict in verdicts),
+        "results": sum(verdict.result_count for verdict in verdicts),
         "lost": sum(verdict.lost for verdict in verdicts),
         "duplicates": sum(verdict.duplicates for verdict in verdicts),
         "unknown": sum(verdict.unknown for verdict in verdicts),

@@ -17,9 +17,9 @@ from typing import Final, Protocol, TypeAlias
 
 from nodes.config.cluster import BASE_PORTS, BOTH, HOST, ClusterConfig
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.config.directory import prepare
+from ops.config.directory import prepare_cluster
 from ops.lab.check_results import UnsupportedHost
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 Link: TypeAlias = tuple[str, str]
 
@@ -36,19 +36,19 @@ class DrillEnvironment(Protocol):
 
     config: ClusterConfig
 
-    def surroundings(self, process: str) -> LaunchOptions:
+    def launch_options(self, process: str) -> LaunchOptions:
         """Return the launch options for the named process."""
         ...
 
-    def on(self, host: str) -> AbstractContextManager[None]:
+    def enter_host(self, host: str) -> AbstractContextManager[None]:
         """Return a context manager inside which new sockets and threads belong to the given simulated host."""
         ...
 
-    def seen_from(self, host: str) -> ClusterConfig:
+    def config_for_host(self, host: str) -> ClusterConfig:
         """Return the cluster's configuration with the endpoints that the given simulated host must connect to."""
         ...
 
-    def cut(self, links: Collection[Link]) -> None:
+    def block_links(self, links: Collection[Link]) -> None:
         """Block exactly these (source, target) network links and unblock all others."""
         ...
 
@@ -57,7 +57,7 @@ OpenLab: TypeAlias = Callable[[Path, str, int], AbstractContextManager[DrillEnvi
 """Opens a test environment, given a directory, a timing profile and the number of faculties."""
 
 
-def host_of(process: str) -> str:
+def host_of_process(process: str) -> str:
     """Return the host on which the named process runs."""
     return process.removeprefix("server-") if process.startswith("server-") else "c"
 
@@ -68,35 +68,35 @@ class DirectLinkEnvironment:
     def __init__(self, config: ClusterConfig) -> None:
         self.config = config
 
-    def surroundings(self, process: str) -> LaunchOptions:
+    def launch_options(self, process: str) -> LaunchOptions:
         return PLAIN
 
-    def on(self, host: str) -> AbstractContextManager[None]:
+    def enter_host(self, host: str) -> AbstractContextManager[None]:
         return nullcontext()
 
-    def seen_from(self, host: str) -> ClusterConfig:
+    def config_for_host(self, host: str) -> ClusterConfig:
         return self.config
 
-    def cut(self, links: Collection[Link]) -> None:
+    def block_links(self, links: Collection[Link]) -> None:
         raise UnsupportedHost("cannot block links: the processes are connected directly, without relays")
 
 
 @contextmanager
-def plain_lab(
+def direct_link_environment(
     directory: Path, profile: str, faculties: int, *, engine: bool = False, one_round_trip: bool = False
 ) -> Iterator[DrillEnvironment]:
     """Set up a cluster whose processes connect directly on this host."""
-    with on_this_host(directory, profile, faculties, engine=engine, one_round_trip=one_round_trip) as config:
+    with configure_local_cluster(directory, profile, faculties, engine=engine, one_round_trip=one_round_trip) as config:
         yield DirectLinkEnvironment(config)
 
 
 @contextmanager
-def on_this_host(
+def configure_local_cluster(
     directory: Path, profile: str, faculties: int, *, engine: bool = False, one_round_trip: bool = False
 ) -> Iterator[ClusterConfig]:
     """Configure a new cluster on free ports of this host. Concurrent callers get different ports."""
     with _reserve_base_port() as base_port:
-        yield prepare(
+        yield prepare_cluster(
             directory,
             base_port=base_port,
             faculties=faculties,
@@ -115,7 +115,7 @@ def _reserve_base_port() -> Iterator[int]:
     """
     listener = None
     while listener is None:
-        base_port = free_base_port()
+        base_port = find_free_base_port()
         with contextlib.suppress(OSError):  # another process took the range first
             listener = socket.create_server((HOST, base_port + BASE_PORTS - 1))
     with listener:

@@ -15,8 +15,8 @@ from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster
-from ops.cluster.status_polling import observe, unreadiness
-from ops.lab.consistency_check import epoch_of, until
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.lab.consistency_check import highest_epoch, poll_until
 from ops.lab.drills.environments import DrillEnvironment
 from ops.lab.drills.faults import DrillFault, FaultContext, FaultTarget
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
@@ -68,7 +68,7 @@ class ExpectedBehavior(Enum):
     SAFE = "whatever is safe"
 
     @property
-    def serves(self) -> bool:
+    def stays_available(self) -> bool:
         """Whether requests sent during the fault must get results."""
         return self not in (ExpectedBehavior.WAITS, ExpectedBehavior.SAFE)
 
@@ -105,7 +105,7 @@ class FaultTimeline:
     first_reply_ms: float | None
 
 
-def set_scene(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random) -> FaultContext:
+def prepare_fault_context(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random) -> FaultContext:
     """Wait until the cluster is ready and return the `FaultContext` for injecting a fault.
 
     Raise `CommandExit` on timeout.
@@ -116,7 +116,7 @@ def set_scene(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random
     return FaultContext(lab, cluster, active_server["name"], backup, active_server["epoch"], rng)
 
 
-def set_scene_at_full_load(
+def prepare_fault_context_under_load(
     lab: DrillEnvironment,
     cluster: RunningCluster,
     rng: random.Random,
@@ -129,13 +129,13 @@ def set_scene_at_full_load(
     starts a new epoch, so the cluster is left to recover and the attempt is repeated. Raise `CommandExit` if all fail.
     """
     for _ in range(FULL_LOAD_ATTEMPTS):
-        fault_context = set_scene(lab, cluster, rng)
-        rush(loads, FULL_LOAD)
+        fault_context = prepare_fault_context(lab, cluster, rng)
+        send_burst(loads, FULL_LOAD)
         time.sleep(rng.uniform(*delay_s))
-        if epoch_of(lab.config) == fault_context.epoch:
+        if highest_epoch(lab.config) == fault_context.epoch:
             return fault_context
         for load in loads:
-            load.rush(0)
+            load.skip_pauses(0)
     raise CommandExit(
         f"the servers did not stay in sync under load in {FULL_LOAD_ATTEMPTS} attempts; run the drill on a less busy "
         "machine", UNREACHABLE,
@@ -146,16 +146,16 @@ def await_ready(cluster: RunningCluster) -> dict[str, Any]:
     """Wait until the cluster is ready and return its status. Raise `CommandExit` on timeout or if a process exits."""
     ready_status: dict[str, Any] = {}
 
-    def why_not() -> str | None:
-        ready_status.update(observe(cluster.config))
-        return unreadiness(ready_status)
+    def why_not_ready() -> str | None:
+        ready_status.update(fetch_cluster_status(cluster.config))
+        return why_cluster_not_ready(ready_status)
 
-    cluster.supervisor.await_ready(why_not, HEALED_WITHIN_S)
+    cluster.supervisor.await_ready(why_not_ready, HEALED_WITHIN_S)
     return ready_status
 
 
 @contextmanager
-def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Iterator[list[SustainedLoad]]:
+def run_load_generators(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Iterator[list[SustainedLoad]]:
     """Start the load generators, yield them, and close them on exit.
 
     The first runs on the host of the witness and faculties; the others run on the servers' hosts.
@@ -164,9 +164,9 @@ def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Itera
     with ExitStack() as stack:
         hosts = ["c", *(server.name for server in lab.config.servers if clients.beside_servers)]
         for number, host in enumerate(hosts):
-            with lab.on(host):
+            with lab.enter_host(host):
                 load = SustainedLoad(
-                    lab.seen_from(host),
+                    lab.config_for_host(host),
                     programs=0 if number else clients.programs,
                     clients=clients.beside_servers if number else clients.clients,
                     seed=seed * len(hosts) + number,
@@ -176,19 +176,19 @@ def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Itera
                 load.start()
             stack.callback(load.close)
             loads.append(load)
-        until(lambda: loads[0].journal.statuses.total() > 0, FIRST_RESULTS_WITHIN_S, loads)
+        poll_until(lambda: loads[0].journal.statuses.total() > 0, FIRST_RESULTS_WITHIN_S, loads)
         yield loads
 
 
-def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
+def send_burst(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
     """Make each load generator send its next `count` transactions without pauses, and wait until some complete."""
     finished_count = loads[0].journal.statuses.total()
     for load in loads:
-        load.rush(count)
-    until(lambda: loads[0].journal.statuses.total() >= finished_count + RUSHED_RESULTS, RUSHED_WITHIN_S, loads)
+        load.skip_pauses(count)
+    poll_until(lambda: loads[0].journal.statuses.total() >= finished_count + RUSHED_RESULTS, RUSHED_WITHIN_S, loads)
 
 
-def strike(
+def inject_faults(
     fault_context: FaultContext, topology: FaultScenario, loads: Sequence[SustainedLoad], hold_ms: float
 ) -> FaultTimeline:
     """Inject the faults, hold them for at least `hold_ms` and until the expected behavior is seen, then revert them."""
@@ -196,23 +196,23 @@ def strike(
     journal.await_epoch_after(fault_context.epoch)
     with ExitStack() as stack:
         began_us = read_clock().boot_us
-        checks = [stack.enter_context(fault.applied(fault_context)) for fault in topology.faults]
+        checks = [stack.enter_context(fault.inject(fault_context)) for fault in topology.faults]
         injected_us = read_clock().boot_us
 
-        def is_seen() -> bool:
+        def has_expected_behavior() -> bool:
             faults_ended = [check() for check in checks]
             epoch = journal.new_result is not None or expected not in (
                 ExpectedBehavior.ALONE,
                 ExpectedBehavior.TAKEOVER,
             )
-            served = not expected.serves or (bool(journal.spans) and journal.spans[-1].began_us > injected_us)
+            served = not expected.stays_available or (bool(journal.spans) and journal.spans[-1].began_us > injected_us)
             return all(faults_ended) and epoch and served and read_clock().boot_us >= injected_us + hold_ms * 1_000
 
-        was_seen = until(is_seen, SEEN_WITHIN_S, loads)
+        was_seen = poll_until(has_expected_behavior, SEEN_WITHIN_S, loads)
         ended_us = read_clock().boot_us
-        epoch = epoch_of(fault_context.lab.config)
+        epoch = highest_epoch(fault_context.lab.config)
         for load in loads:
-            load.rush(RUSH)  # make the cluster recover under full load
+            load.skip_pauses(RUSH)  # make the cluster recover under full load
     first = journal.new_result
     return FaultTimeline(
         began_us=injected_us,
@@ -229,17 +229,17 @@ def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     return max((later - earlier for earlier, later in pairwise(end_times_us)), default=0)
 
 
-def asked_and_answered(spans: Sequence[RequestSpan], timeline: FaultTimeline) -> int:
+def count_completed_during_fault(spans: Sequence[RequestSpan], timeline: FaultTimeline) -> int:
     """Count the transactions that both started and completed during the fault."""
     return sum(timeline.began_us < span.began_us and span.ended_us < timeline.ended_us for span in spans)
 
 
-def minority_results(
+def count_minority_results(
     fault_context: FaultContext, topology: FaultScenario, timeline: FaultTimeline, loads: Sequence[SustainedLoad]
 ) -> int:
     """Count the transactions started and completed during a network partition by clients on its minority side."""
     if topology.minority is None or len(loads) == 1:
         return 0
     hosts = [server.name for server in fault_context.lab.config.servers]
-    minority_load = loads[1 + hosts.index(fault_context.points(topology.minority)[0])]
-    return asked_and_answered(minority_load.journal.spans, timeline)
+    minority_load = loads[1 + hosts.index(fault_context.network_nodes_with_role(topology.minority)[0])]
+    return count_completed_during_fault(minority_load.journal.spans, timeline)

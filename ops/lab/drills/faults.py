@@ -1,6 +1,6 @@
 """Faults that can be injected into a cluster.
 
-A fault is an immutable value that names its target by role. Its `applied` context manager injects it into the process
+A fault is an immutable value that names its target by role. Its `inject` context manager injects it into the process
 that currently has that role, and reverts it on exit.
 """
 
@@ -52,7 +52,7 @@ class FaultContext:
     epoch: int
     drawn: random.Random
 
-    def points(self, role: FaultTarget) -> tuple[str, ...]:
+    def network_nodes_with_role(self, role: FaultTarget) -> tuple[str, ...]:
         """Return the names of the network nodes (hosts or witness) that currently have a role, such as primary."""
         if role is FaultTarget.EVERYONE:
             return POINTS
@@ -62,12 +62,12 @@ class FaultContext:
             ),
         )
 
-    def process(self, role: FaultTarget) -> str:
+    def process_with_role(self, role: FaultTarget) -> str:
         """Return the name of the process that currently has the role."""
         faculties = self.lab.config.faculties
         match role:
             case FaultTarget.PRIMARY | FaultTarget.BACKUP:
-                return f"server-{self.points(role)[0]}"
+                return f"server-{self.network_nodes_with_role(role)[0]}"
             case FaultTarget.FACULTY:
                 return f"faculty-{faculties[0].id}"
             case FaultTarget.BROKER:
@@ -81,7 +81,7 @@ class FaultContext:
 class DrillFault(Protocol):
     """A fault that can be injected into a cluster and reverted."""
 
-    def applied(self, fault_context: FaultContext) -> AbstractContextManager[IsOver]:
+    def inject(self, fault_context: FaultContext) -> AbstractContextManager[IsOver]:
         """Inject the fault and revert it on exit. Raise `UnsupportedHost` if this environment does not support it."""
         ...
 
@@ -93,25 +93,25 @@ class CutLinks:
     links: tuple[tuple[FaultTarget, FaultTarget], ...]
 
     @contextmanager
-    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
-        fault_context.lab.cut(self.resolved(fault_context))
+    def inject(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        fault_context.lab.block_links(self.resolve_links(fault_context))
         try:
             yield lambda: True
         finally:
-            fault_context.lab.cut(())
+            fault_context.lab.block_links(())
 
-    def resolved(self, fault_context: FaultContext) -> set[Link]:
+    def resolve_links(self, fault_context: FaultContext) -> set[Link]:
         """Return the links to block, with each role (such as primary) replaced by its current network nodes."""
         return {
             (source, target)
             for sources, targets in self.links
-            for source in fault_context.points(sources)
-            for target in fault_context.points(targets)
+            for source in fault_context.network_nodes_with_role(sources)
+            for target in fault_context.network_nodes_with_role(targets)
             if source != target and {source, target} != {"w", "c"}  # both are on the same host
         }
 
 
-def both(first: FaultTarget, second: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
+def bidirectional_links(first: FaultTarget, second: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
     """Return the network links in both directions between two roles, such as primary and backup."""
     return (first, second), (second, first)
 
@@ -125,20 +125,20 @@ class PauseProcess:
     most_ms: int
 
     @contextmanager
-    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
-        group = fault_context.cluster.supervisor.pids()[fault_context.process(self.role)]
+    def inject(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        group = fault_context.cluster.supervisor.pids()[fault_context.process_with_role(self.role)]
         duration_s = math.exp(fault_context.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
         os.killpg(group, signal.SIGSTOP)
         deadline_s = time.monotonic() + duration_s
 
-        def is_over() -> bool:
+        def has_pause_ended() -> bool:
             is_past_deadline = time.monotonic() >= deadline_s
             if is_past_deadline:
                 os.killpg(group, signal.SIGCONT)
             return is_past_deadline
 
         try:
-            yield is_over
+            yield has_pause_ended
         finally:
             os.killpg(group, signal.SIGCONT)
 
@@ -150,17 +150,17 @@ class KillProcess:
     role: FaultTarget
 
     @contextmanager
-    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
-        name = fault_context.process(self.role)
+    def inject(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        name = fault_context.process_with_role(self.role)
         pid = fault_context.cluster.supervisor.pids()[name]
         os.kill(pid, signal.SIGKILL)
         try:
-            yield lambda: not runs(pid)
+            yield lambda: not is_process_alive(pid)
         finally:
-            fault_context.cluster.supervisor.revive(name)
+            fault_context.cluster.supervisor.restart_killed(name)
 
 
-def runs(pid: int) -> bool:
+def is_process_alive(pid: int) -> bool:
     """Return whether a process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()[0] != "Z"

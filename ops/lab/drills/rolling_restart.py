@@ -17,9 +17,15 @@ from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.lab.consistency_check import ConsistencyReport, drain, head_seq, judge, until
-from ops.lab.drills.environments import DrillEnvironment, plain_lab
-from ops.lab.drills.fault_trial import ClientCounts, await_ready, longest_gap_us, set_scene_at_full_load, under_load
+from ops.lab.consistency_check import ConsistencyReport, check_consistency, drain_load, head_seq, poll_until
+from ops.lab.drills.environments import DrillEnvironment, direct_link_environment
+from ops.lab.drills.fault_trial import (
+    ClientCounts,
+    await_ready,
+    longest_gap_us,
+    prepare_fault_context_under_load,
+    run_load_generators,
+)
 from ops.lab.drills.faults import FaultContext, FaultTarget
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.exit_codes import OK
@@ -57,17 +63,17 @@ def rolling_restart(cycles: int, seed: int, *, one_round_trip: bool = False) -> 
     began_s = time.monotonic()
     with (
         scratch_directory("drill") as scratch,
-        plain_lab(scratch.path, "default", FACULTIES, one_round_trip=one_round_trip) as lab,
+        direct_link_environment(scratch.path, "default", FACULTIES, one_round_trip=one_round_trip) as lab,
     ):
         restarts, verdict = _run_cycles(lab, scratch.path, cycles, seed)
-        failures = [*verdict.broken(), *(restart.wrong for restart in restarts if restart.wrong)]
+        failures = [*verdict.violation_messages(), *(restart.wrong for restart in restarts if restart.wrong)]
         scratch.is_kept = bool(failures)
     summary = {
         "drill": "rolling-restart", "cycles": cycles, "restarts": len(restarts), "requests": verdict.requests,
-        "results": verdict.results, "lost": verdict.lost, "duplicates": verdict.duplicates,
+        "results": verdict.result_count, "lost": verdict.lost, "duplicates": verdict.duplicates,
         "unknown": verdict.unknown, "stale_results": verdict.stale_results,
         "contradictions": len(verdict.contradictions), "violations": len(verdict.violations),
-        "logs_equal": verdict.logs_equal, "events": verdict.events, "pauses": _pauses(restarts),
+        "logs_equal": verdict.logs_equal, "events": verdict.events, "pauses": _pause_statistics_by_role(restarts),
         "failures": failures, "seconds": round(time.monotonic() - began_s, 1), "seed": seed,
         "one_round_trip": one_round_trip,
     }  # fmt: skip
@@ -79,36 +85,40 @@ def _run_cycles(
 ) -> tuple[list[RestartResult], ConsistencyReport]:
     rng = random.Random(f"rolling restart {seed}")
     restarts = []
-    with running_cluster(directory, lab.config, lab.surroundings) as cluster:
+    with running_cluster(directory, lab.config, lab.launch_options) as cluster:
         began_seq = head_seq(lab.config)
-        with under_load(lab, CLIENTS, seed) as loads:
+        with run_load_generators(lab, CLIENTS, seed) as loads:
             for _ in range(cycles):
                 for role in ORDER:
-                    fault_context = set_scene_at_full_load(lab, cluster, rng, loads, RESTART_AFTER_S)
-                    restarts.append(_restart(fault_context, cluster, role, loads[0]))
+                    fault_context = prepare_fault_context_under_load(lab, cluster, rng, loads, RESTART_AFTER_S)
+                    restarts.append(_restart_under_load(fault_context, cluster, role, loads[0]))
                     click.echo(f"{role} restarted: {restarts[-1].pause_ms:.0f} ms", err=True)
-            drain(lab.config, loads)
-        verdict = judge(lab.config, loads, began_seq)
+            drain_load(lab.config, loads)
+        verdict = check_consistency(lab.config, loads, began_seq)
     return restarts, verdict
 
 
-def _restart(
+def _restart_under_load(
     fault_context: FaultContext, cluster: RunningCluster, role: FaultTarget, load: SustainedLoad
 ) -> RestartResult:
     """Restart a process at full load, and wait until the cluster is in sync and its clients get results again."""
     began_us = read_clock().boot_us
-    exit_code = cluster.supervisor.renew(fault_context.process(role))
+    exit_code = cluster.supervisor.restart_gracefully(fault_context.process_with_role(role))
     await_ready(cluster)
-    load.rush(0)
+    load.skip_pauses(0)
     ready_us = read_clock().boot_us
-    served = until(lambda: bool(spans_of(fault_context, role, load, ready_us)), SERVED_WITHIN_S, [load])
-    pause_ms = longest_gap_us(spans_of(fault_context, role, load, began_us), began_us) / 1_000
+    served = poll_until(
+        lambda: bool(transaction_timings_since(fault_context, role, load, ready_us)), SERVED_WITHIN_S, [load]
+    )
+    pause_ms = longest_gap_us(transaction_timings_since(fault_context, role, load, began_us), began_us) / 1_000
     errors = [f"exited with status {exit_code}"] * (exit_code != OK)
     errors += [f"no result within {SERVED_WITHIN_S:g} s of the restart"] * (not served)
     return RestartResult(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
 
 
-def spans_of(fault_context: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
+def transaction_timings_since(
+    fault_context: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int
+) -> list[RequestSpan]:
     """Return the timings of the transactions completed after `from_us`.
 
     If `role` is a faculty, only that faculty's accepted transactions are included.
@@ -116,7 +126,7 @@ def spans_of(fault_context: FaultContext, role: FaultTarget, load: SustainedLoad
     spans = list(takewhile(lambda span: span.ended_us > from_us, reversed(load.journal.spans)))
     if role not in (FaultTarget.FACULTY, FaultTarget.BROKER):
         return spans
-    faculty_id = int(fault_context.process(role).rpartition("-")[2])
+    faculty_id = int(fault_context.process_with_role(role).rpartition("-")[2])
     seqs = {
         allocation.seq
         for allocation in islice(reversed(load.journal.accepted), len(spans))
@@ -125,7 +135,7 @@ def spans_of(fault_context: FaultContext, role: FaultTarget, load: SustainedLoad
     return [span for span in spans if span.seq in seqs]
 
 
-def _pauses(restarts: Sequence[RestartResult]) -> dict[str, dict[str, int]]:
+def _pause_statistics_by_role(restarts: Sequence[RestartResult]) -> dict[str, dict[str, int]]:
     by_role: dict[FaultTarget, list[float]] = defaultdict(list)
     for restart in restarts:
         by_role[restart.role].append(restart.pause_ms)

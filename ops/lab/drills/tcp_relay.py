@@ -35,57 +35,57 @@ class TcpRelay:
     """
 
     def __init__(self, target_port: int, tap: Tap = _pass_through) -> None:
-        self._tap = tap
-        self._target = ("127.0.0.1", target_port)
+        self._transform_chunk = tap
+        self._target_address = ("127.0.0.1", target_port)
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=BACKLOG)
         self.port = self._listener.getsockname()[1]
         self._lock = threading.Lock()
         self._connections: set[socket.socket] = set()
-        self._is_cut = False
-        self._mute_after: bytes | None = None
+        self._is_refusing_connections = False
+        self._mute_marker: bytes | None = None
         self.muted = threading.Event()
-        self._passing = {direction: threading.Event() for direction in Direction}
-        for forwarding_event in self._passing.values():
+        self._direction_open_events = {direction: threading.Event() for direction in Direction}
+        for forwarding_event in self._direction_open_events.values():
             forwarding_event.set()
-        self._threads = [threading.Thread(target=self._accept, daemon=True)]
+        self._threads = [threading.Thread(target=self._accept_connections, daemon=True)]
         self._threads[0].start()
 
-    def mute_after(self, marker: bytes) -> None:
+    def drop_replies_after(self, marker: bytes) -> None:
         """Drop all replies to all clients once a client has sent the bytes `marker`, which are still forwarded."""
-        self._mute_after = marker
+        self._mute_marker = marker
 
-    def hold(self, *directions: Direction) -> None:
+    def stall_traffic(self, *directions: Direction) -> None:
         """Stall traffic in the given directions and let it flow in the others.
 
         As with packet loss, connections stay open, and the stalled data is delivered once its direction is released.
         """
-        for direction, forwarding_event in self._passing.items():
+        for direction, forwarding_event in self._direction_open_events.items():
             if direction in directions:
                 forwarding_event.clear()
             else:
                 forwarding_event.set()
 
-    def cut(self) -> None:
+    def disconnect_and_refuse(self) -> None:
         """Close all connections and refuse new ones."""
-        self._is_cut = True
+        self._is_refusing_connections = True
         self._disconnect_all()
 
-    def restore(self) -> None:
-        """Resume normal forwarding after `cut` or `mute_after`.
+    def resume_forwarding(self) -> None:
+        """Resume normal forwarding after `disconnect_and_refuse` or `drop_replies_after`.
 
         Existing connections are closed, because they may have lost data.
         """
-        self._mute_after = None
+        self._mute_marker = None
         self.muted.clear()
         self._disconnect_all()
-        self._is_cut = False
+        self._is_refusing_connections = False
 
     def close(self) -> None:
         """Close all connections and join all threads. This method is idempotent."""
         if self._listener.fileno() < 0:
             return
-        self.cut()
-        self.hold()
+        self.disconnect_and_refuse()
+        self.stall_traffic()
         self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         for thread in self._threads:
@@ -97,7 +97,7 @@ class TcpRelay:
                 with contextlib.suppress(OSError):
                     connection.shutdown(socket.SHUT_RDWR)
 
-    def _accept(self) -> None:
+    def _accept_connections(self) -> None:
         while True:
             try:
                 client, _ = self._listener.accept()
@@ -105,7 +105,7 @@ class TcpRelay:
                 return
             server = socket.socket()
             with self._lock:
-                is_refused = self._is_cut or server.connect_ex(self._target) != 0
+                is_refused = self._is_refusing_connections or server.connect_ex(self._target_address) != 0
                 if not is_refused:
                     self._connections |= {client, server}
             if is_refused:
@@ -115,30 +115,30 @@ class TcpRelay:
             link = _RelayedConnection(client, server)
             self._threads = [thread for thread in self._threads if thread.is_alive()]
             for direction in Direction:
-                thread = threading.Thread(target=self._run, args=(direction, link), daemon=True)
+                thread = threading.Thread(target=self._forward_then_close, args=(direction, link), daemon=True)
                 self._threads.append(thread)
                 thread.start()
 
-    def _run(self, direction: Direction, link: _RelayedConnection) -> None:
+    def _forward_then_close(self, direction: Direction, link: _RelayedConnection) -> None:
         with contextlib.suppress(OSError):
-            self._pump(direction, link)
+            self._forward_bytes(direction, link)
         for end in (link.client, link.server):
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
-        if link.has_both_ended():
+        if link.finish_direction():
             with self._lock:
                 self._connections -= {link.client, link.server}
                 link.client.close()
                 link.server.close()
 
-    def _pump(self, direction: Direction, link: _RelayedConnection) -> None:
+    def _forward_bytes(self, direction: Direction, link: _RelayedConnection) -> None:
         source, target = (link.client, link.server) if direction is Direction.UP else (link.server, link.client)
         while chunk := source.recv(CHUNK_BYTES):
-            if direction is Direction.UP and self._mute_after is not None and self._mute_after in chunk:
+            if direction is Direction.UP and self._mute_marker is not None and self._mute_marker in chunk:
                 self.muted.set()
-            self._passing[direction].wait()
+            self._direction_open_events[direction].wait()
             if direction is Direction.UP or not self.muted.is_set():
-                target.sendall(self._tap(direction, chunk))
+                target.sendall(self._transform_chunk(direction, chunk))
 
 
 class _RelayedConnection:
@@ -150,7 +150,7 @@ class _RelayedConnection:
         self._lock = threading.Lock()
         self._finished_directions = 0
 
-    def has_both_ended(self) -> bool:
+    def finish_direction(self) -> bool:
         """Record that one direction has finished, and return True if it was the second."""
         with self._lock:
             self._finished_directions += 1

@@ -10,9 +10,16 @@ from pathlib import Path
 from typing import Any, Final, TypeAlias
 
 from nodes.config.cluster import ClusterConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.lab.drills.environments import ENDPOINTS, DirectLinkEnvironment, DrillEnvironment, Link, host_of, on_this_host
+from ops.lab.drills.environments import (
+    ENDPOINTS,
+    DirectLinkEnvironment,
+    DrillEnvironment,
+    Link,
+    configure_local_cluster,
+    host_of_process,
+)
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 
 LinkTap: TypeAlias = Callable[[Link, Direction, bytes], bytes]
@@ -30,60 +37,64 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
 
     def __init__(self, directory: Path, config: ClusterConfig, stack: ExitStack, tap: LinkTap = _pass_through) -> None:
         self._direct_config = config
-        self._tap = tap
+        self._transform_chunk = tap
         self._relays: dict[Link, list[TcpRelay]] = {}
-        self._stack = stack
+        self._exit_stack = stack
         self._host_configs: Mapping[str, ClusterConfig] = {
-            **{server.name: self._for_server(server.name) for server in config.servers},
-            "c": self._relayed("c", {server.name: _CLIENT_ENDPOINTS for server in config.servers}),
+            **{server.name: self._config_for_server(server.name) for server in config.servers},
+            "c": self._config_with_relays("c", {server.name: _CLIENT_ENDPOINTS for server in config.servers}),
         }
         super().__init__(self._host_configs["c"])
-        self._paths = {}
+        self._config_paths = {}
         for host, host_config in self._host_configs.items():
-            self._paths[host] = directory / f"seen-from-{host}.toml"
-            self._paths[host].write_text(render(host_config, directory), encoding="utf-8")
+            self._config_paths[host] = directory / f"seen-from-{host}.toml"
+            self._config_paths[host].write_text(render_toml(host_config, directory), encoding="utf-8")
 
-    def _for_server(self, name: str) -> ClusterConfig:
+    def _config_for_server(self, name: str) -> ClusterConfig:
         peer_endpoints = {server.name: ENDPOINTS for server in self._direct_config.servers if server.name != name}
-        config = self._relayed(name, peer_endpoints)
-        endpoint = self._relay((name, "w"), config.witness.endpoint)
+        config = self._config_with_relays(name, peer_endpoints)
+        endpoint = self._start_relay((name, "w"), config.witness.endpoint)
         return replace(config, witness=replace(config.witness, endpoint=endpoint))
 
-    def _relayed(self, host: str, targets: Mapping[str, Collection[str]]) -> ClusterConfig:
+    def _config_with_relays(self, host: str, targets: Mapping[str, Collection[str]]) -> ClusterConfig:
         """Return the configuration for `host`, with relays in front of `targets` (endpoint keys by server name)."""
         servers = []
         for server in self._direct_config.servers:
             relayed: dict[str, Any] = {
-                key: self._relay((host, server.name), getattr(server, key)) for key in targets.get(server.name, ())
+                key: self._start_relay((host, server.name), getattr(server, key))
+                for key in targets.get(server.name, ())
             }
             servers.append(replace(server, **relayed))
         return replace(self._direct_config, servers=tuple(servers))
 
-    def _relay(self, link: Link, endpoint: str) -> str:
-        relay = TcpRelay(int(endpoint.rpartition(":")[2]), partial(self._tap, link))
-        self._stack.callback(relay.close)
+    def _start_relay(self, link: Link, endpoint: str) -> str:
+        relay = TcpRelay(int(endpoint.rpartition(":")[2]), partial(self._transform_chunk, link))
+        self._exit_stack.callback(relay.close)
         self._relays.setdefault(link, []).append(relay)
         return f"tcp://127.0.0.1:{relay.port}"
 
-    def surroundings(self, process: str) -> LaunchOptions:
+    def launch_options(self, process: str) -> LaunchOptions:
         if process == "witness":
             return PLAIN
-        return LaunchOptions(config_file=self._paths[host_of(process)])
+        return LaunchOptions(config_file=self._config_paths[host_of_process(process)])
 
-    def seen_from(self, host: str) -> ClusterConfig:
+    def config_for_host(self, host: str) -> ClusterConfig:
         return self._host_configs[host]
 
-    def cut(self, links: Collection[Link]) -> None:
+    def block_links(self, links: Collection[Link]) -> None:
         for (client, server), relays in self._relays.items():
             directions = [Direction.UP] * ((client, server) in links) + [Direction.DOWN] * ((server, client) in links)
             for relay in relays:
-                relay.hold(*directions)
+                relay.stall_traffic(*directions)
 
 
 @contextmanager
-def loopback_lab(
+def tcp_relay_environment(
     directory: Path, profile: str, faculties: int, *, one_round_trip: bool = False
 ) -> Iterator[DrillEnvironment]:
     """Set up a cluster with relays on this host, and close the relays on exit."""
-    with on_this_host(directory, profile, faculties, one_round_trip=one_round_trip) as config, ExitStack() as stack:
+    with (
+        configure_local_cluster(directory, profile, faculties, one_round_trip=one_round_trip) as config,
+        ExitStack() as stack,
+    ):
         yield TcpRelayEnvironment(directory, config, stack)

@@ -16,22 +16,22 @@ from typing import Any, Final
 from uuid import uuid4
 
 from nodes.config.cluster import FacultyConfig
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.cluster.status_polling import fetch_status
-from ops.lab.consistency_check import at_rest
+from ops.lab.consistency_check import are_servers_converged
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.report.run_record import AcceptanceResult, ConcurrencyStep
-from ops.lab.report.statistics import nearest_rank
-from ops.lab.report.workloads import step_requests
-from ops.log.audit import broken_rules, first_difference
-from ops.log.reader import committed, opened
+from ops.lab.report.statistics import nearest_rank_percentile
+from ops.lab.report.workloads import stress_step_request_count
+from ops.log.audit import find_rule_violations, first_differing_seq
+from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.export import EventExporter
-from projections.rooms.history.latency import DEFINITE, FinalReply, LatencyReadModel, key_of
+from projections.rooms.history.latency import DEFINITE, FinalReply, LatencyReadModel, request_id_key
 
 SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02
@@ -45,55 +45,61 @@ def _ignore_step(_name: str, **_details: object) -> None:
     pass
 
 
-def cp1(stage: LoadDriver) -> AcceptanceResult:
+def check_basic_allocation(stage: LoadDriver) -> AcceptanceResult:
     """Check that three programs of one faculty each get 7 classrooms and 2 labs."""
-    results = _ask(stage, stage.config.faculties[0], _term("CP1"), (7, 2), (7, 2), (7, 2))
-    events = _events(stage, results)
+    results = _send_in_sequence(stage, stage.config.faculties[0], _unique_term_name("CP1"), (7, 2), (7, 2), (7, 2))
+    events = _event_bodies_by_transaction(stage, results)
     reserved_events = [item["Reserved"] for item in events if "Reserved" in item]
     exact = sum(
         (len(item["classrooms"]), len(item["labs"]), len(item["mobile"])) == (7, 2, 0) for item in reserved_events
     )
     logged_count = sum("Confirmed" in item for item in events)
-    accepted = _accepted(results)
+    accepted = _count_accepted(results)
     return AcceptanceResult("CP1", accepted == exact == logged_count == 3, "observed_CP1",
                 {"accepted": accepted, "exact": exact, "logged": logged_count})  # fmt: skip
 
 
-def cp2(stage: LoadDriver) -> AcceptanceResult:
+def check_concurrent_requests(stage: LoadDriver) -> AcceptanceResult:
     """Check that concurrent requests from all programs are answered and that no room is granted twice."""
-    term = _term("CP2")
+    term = _unique_term_name("CP2")
     requests = [
         RequestToSend(faculty, ProgramRequest(name, 3, 1, term))
         for faculty in stage.config.faculties for name in faculty.programs.values()
     ]  # fmt: skip
-    results = stage.ask(requests, len(requests))
+    results = stage.send_requests(requests, len(requests))
     _await_quiescence(stage)
-    with opened(_primary_data(stage)) as log:
-        double_grants = sum(rule.rule in ("double-grant", "conservation") for rule in broken_rules(log))
+    with open_log_readonly(_primary_data_directory(stage)) as log:
+        double_grants = sum(rule.rule in ("double-grant", "conservation") for rule in find_rule_violations(log))
     answered = sum(result.status in DEFINITE for result in results)
     return AcceptanceResult("CP2", answered == len(requests) and not double_grants, "observed_CP2",
                 {"answered": answered, "requests": len(requests), "faculties": len(stage.config.faculties),
                  "twice": double_grants})  # fmt: skip
 
 
-def cp3(stage: LoadDriver) -> AcceptanceResult:
+def check_all_labs_allocatable(stage: LoadDriver) -> AcceptanceResult:
     """Check that all 60 labs of a term can be allocated without using mobile labs."""
-    results = _ask(stage, stage.config.faculties[0], _term("CP3"), *[(0, 10)] * 6)
-    reserved_events = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
+    results = _send_in_sequence(stage, stage.config.faculties[0], _unique_term_name("CP3"), *[(0, 10)] * 6)
+    reserved_events = [
+        events["Reserved"] for events in _event_bodies_by_transaction(stage, results) if "Reserved" in events
+    ]
     labs = sum(len(item["labs"]) for item in reserved_events)
     mobile_count = sum(len(item["mobile"]) for item in reserved_events)
-    is_met = (_accepted(results), labs, mobile_count) == (6, 60, 0)
+    is_met = (_count_accepted(results), labs, mobile_count) == (6, 60, 0)
     return AcceptanceResult("CP3", is_met, "observed_CP3", {"labs": labs, "mobile": mobile_count})
 
 
-def cp4(stage: LoadDriver) -> AcceptanceResult:
+def check_lab_exhaustion(stage: LoadDriver) -> AcceptanceResult:
     """Check lab exhaustion: mobile labs are used, then a request is denied with an alert, and a later one succeeds."""
-    term, faculty = _term("CP4"), stage.config.faculties[0]
-    results = [_ask(stage, faculty, term, rooms)[0] for rooms in ((0, 50), (0, 20), (300, 30), (30, 11), (40, 0))]
-    reserved_events = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
+    term, faculty = _unique_term_name("CP4"), stage.config.faculties[0]
+    results = [
+        _send_in_sequence(stage, faculty, term, rooms)[0] for rooms in ((0, 50), (0, 20), (300, 30), (30, 11), (40, 0))
+    ]
+    reserved_events = [
+        events["Reserved"] for events in _event_bodies_by_transaction(stage, results) if "Reserved" in events
+    ]
     mobile_count = sum(len(item["mobile"]) for item in reserved_events)
     alerts = [
-        event["body"]["code"] for event in _exported(stage)
+        event["body"]["code"] for event in _export_primary_events(stage)
         if event["type"] == "AlertRaised" and event["body"]["term"] == term
     ]  # fmt: skip
     statuses = [item.status for item in results]
@@ -103,38 +109,38 @@ def cp4(stage: LoadDriver) -> AcceptanceResult:
                  "after": statuses[4]})  # fmt: skip
 
 
-def cp5(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
+def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if the primary freezes before reading it and is then killed."""
-    faculty, primary = stage.config.faculties[1], stage.replaceable_primary()
+    faculty, primary = stage.config.faculties[1], stage.await_replaceable_primary()
     stage.kill(primary, signal.SIGSTOP)
     on_step("frozen", server=primary["name"])
 
     def kill_primary() -> None:
-        _until(lambda: ((fetch_status(faculty.http) or {}).get("in_flight") or 0) > 0)
+        _poll_until(lambda: ((fetch_status(faculty.http) or {}).get("in_flight") or 0) > 0)
         stage.kill(primary)
         on_step("killed", server=primary["name"])
 
-    with _in_background(kill_primary):
-        [result] = stage.ask(_requests(faculty, _term("CP5"), (7, 2)), 1)
+    with _run_in_background(kill_primary):
+        [result] = stage.send_requests(_build_requests(faculty, _unique_term_name("CP5"), (7, 2)), 1)
     on_step("restarted", server=primary["name"])
-    stage.heal(primary["name"])
+    stage.restart_killed_server(primary["name"])
     _await_quiescence(stage)
-    times = _times_confirmed(stage, result)
+    times = _count_confirmations(stage, result)
     is_met = result.status == ACCEPTED and times == 1 and (result.epoch or 0) > primary["epoch"]
     return AcceptanceResult("CP5", is_met, "observed_CP5",
                 {"status": result.status, "attempts": result.attempts, "epoch": result.epoch,
                  "epoch_before": primary["epoch"], "times": times})  # fmt: skip
 
 
-def cp6(data_dirs: Sequence[Path], replies: Sequence[FinalReply]) -> AcceptanceResult:
+def check_results_in_every_log(data_dirs: Sequence[Path], replies: Sequence[FinalReply]) -> AcceptanceResult:
     """Check that every final result is in every server's log. The cluster must be stopped."""
     definite = [result for result in replies if result.status in DEFINITE]
-    logged_counts = [_count_logged(data, definite) for data in data_dirs]
+    logged_counts = [_count_logged_results(data, definite) for data in data_dirs]
     violations = 0
     for data in data_dirs:
-        with opened(data) as log:
-            violations += len(broken_rules(log))
-    equal = first_difference(tuple(data_dirs)) is None
+        with open_log_readonly(data) as log:
+            violations += len(find_rule_violations(log))
+    equal = first_differing_seq(tuple(data_dirs)) is None
     is_met = min(logged_counts) == len(definite) and not violations and equal
     return AcceptanceResult(
         "CP6",
@@ -144,7 +150,9 @@ def cp6(data_dirs: Sequence[Path], replies: Sequence[FinalReply]) -> AcceptanceR
     )
 
 
-def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, alive: bool) -> AcceptanceResult:
+def check_stress_test(
+    steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, alive: bool
+) -> AcceptanceResult:
     """Check that the cluster stayed up and kept answering under stress, and that every loss is documented.
 
     A loss is documented if the program recorded the request as refused or unanswered, which the report then shows. A
@@ -154,14 +162,17 @@ def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, aliv
     kept_answering = True
     for step in steps:
         results = [item for item in replies if (item.term or "").rpartition("-")[0] == step.term_prefix]
-        definite, sent_count = sum(item.status in DEFINITE for item in results), step_requests(step.in_flight)
+        definite, sent_count = (
+            sum(item.status in DEFINITE for item in results),
+            stress_step_request_count(step.in_flight),
+        )
         kept_answering &= definite > 0
         requests += sent_count
         answered += definite
         lost_count += len(results) - definite
         missing_count += max(sent_count - len(results), 0)
         if results:
-            worst_us = max(worst_us, round(nearest_rank(sorted(item.us for item in results), 99)))
+            worst_us = max(worst_us, round(nearest_rank_percentile(sorted(item.us for item in results), 99)))
     return AcceptanceResult(
         "CP9",
         alive and kept_answering and not missing_count,
@@ -178,50 +189,56 @@ def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, aliv
     )
 
 
-def cp10(stage: LoadDriver, directory: Path, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
+def check_lost_reply(stage: LoadDriver, directory: Path, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if its reply is lost and the connection drops and recovers.
 
     The faculty is restarted behind TCP relays to simulate the failure.
     """
-    faculty = stage.faculties("async")[-1]
-    request = ProgramRequest(next(iter(faculty.programs.values()), "CP10"), 7, 2, _term("CP10"), str(uuid4()))
+    faculty = stage.faculties_with_pattern("async")[-1]
+    request = ProgramRequest(
+        next(iter(faculty.programs.values()), "CP10"), 7, 2, _unique_term_name("CP10"), str(uuid4())
+    )
     on_step("relayed", faculty=faculty.id)
-    with _relayed(stage, faculty, directory) as (to_requests, to_heartbeats):
+    with _route_faculty_through_relays(stage, faculty, directory) as (to_requests, to_heartbeats):
         for relay in to_requests:
-            relay.hold(Direction.DOWN)
+            relay.stall_traffic(Direction.DOWN)
         on_step("replies_held", faculty=faculty.id)
 
-        def cut_and_restore() -> None:
-            _until(lambda: any(event["type"] == "Reserved" for event in _events_of(stage, request.transaction_id)))
+        def drop_and_restore_connection() -> None:
+            _poll_until(
+                lambda: any(event["type"] == "Reserved" for event in _transaction_events(stage, request.transaction_id))
+            )
             for relay in (*to_requests, *to_heartbeats):
-                relay.cut()
+                relay.disconnect_and_refuse()
             on_step("cut", faculty=faculty.id)
             time.sleep(CUT_MS / 1_000)
             on_step("restored")
             for relay in (*to_requests, *to_heartbeats):
-                relay.hold()
-                relay.restore()
+                relay.stall_traffic()
+                relay.resume_forwarding()
 
-        with _in_background(cut_and_restore):
-            [result] = stage.ask([RequestToSend(faculty, request)], 1)
+        with _run_in_background(drop_and_restore_connection):
+            [result] = stage.send_requests([RequestToSend(faculty, request)], 1)
         _await_quiescence(stage)
-        times = _times_confirmed(stage, result)
+        times = _count_confirmations(stage, result)
     return AcceptanceResult("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
                 {"cut_ms": CUT_MS, "status": result.status, "times": times})  # fmt: skip
 
 
-def _term(case: str) -> str:
+def _unique_term_name(case: str) -> str:
     return f"{case}-{uuid4().hex[:8]}"
 
 
-def _ask(stage: LoadDriver, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[FinalReply]:
+def _send_in_sequence(
+    stage: LoadDriver, faculty: FacultyConfig, term: str, *rooms: tuple[int, int]
+) -> list[FinalReply]:
     """Send the requests one at a time, wait until all servers have committed the same log, and return the results."""
-    results = stage.ask(_requests(faculty, term, *rooms), 1)
+    results = stage.send_requests(_build_requests(faculty, term, *rooms), 1)
     _await_quiescence(stage)
     return results
 
 
-def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[RequestToSend]:
+def _build_requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> list[RequestToSend]:
     """Build a request for each (classrooms, labs) pair, cycling through the faculty's programs."""
     names = list(faculty.programs.values()) or [faculty.name]
     return [
@@ -230,19 +247,19 @@ def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> lis
     ]
 
 
-def _accepted(results: Sequence[FinalReply]) -> int:
+def _count_accepted(results: Sequence[FinalReply]) -> int:
     return sum(result.status == ACCEPTED for result in results)
 
 
-def _primary_data(stage: LoadDriver) -> Path:
-    return Path(stage.primary()["data"])
+def _primary_data_directory(stage: LoadDriver) -> Path:
+    return Path(stage.primary_status()["data"])
 
 
-def _exported(stage: LoadDriver) -> Iterator[dict[str, Any]]:
+def _export_primary_events(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     exporter = EventExporter()
-    with opened(_primary_data(stage)) as log:
-        for batch in committed(log):
-            yield from exporter.feed(batch)
+    with open_log_readonly(_primary_data_directory(stage)) as log:
+        for batch in committed_batches(log):
+            yield from exporter.export_batch(batch)
 
 
 def _await_quiescence(stage: LoadDriver) -> None:
@@ -250,38 +267,41 @@ def _await_quiescence(stage: LoadDriver) -> None:
 
     Only then is a running server's commit point current on disk.
     """
-    _until(lambda: at_rest(stage.config))
+    _poll_until(lambda: are_servers_converged(stage.config))
 
 
-def _events_of(stage: LoadDriver, transaction_id: str | None) -> list[dict[str, Any]]:
-    return [event for event in _exported(stage) if event["body"].get("transaction_id") == transaction_id]
+def _transaction_events(stage: LoadDriver, transaction_id: str | None) -> list[dict[str, Any]]:
+    return [event for event in _export_primary_events(stage) if event["body"].get("transaction_id") == transaction_id]
 
 
-def _events(stage: LoadDriver, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
+def _event_bodies_by_transaction(stage: LoadDriver, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
     """Return the event bodies of each transaction, keyed by event type."""
     events_by_id: dict[str | None, dict[str, Any]] = {result.transaction_id: {} for result in results}
-    for event in _exported(stage):
+    for event in _export_primary_events(stage):
         transaction_id = event["body"].get("transaction_id")
         if transaction_id in events_by_id:
             events_by_id[transaction_id][event["type"]] = event["body"]
     return [events_by_id[result.transaction_id] for result in results]
 
 
-def _times_confirmed(stage: LoadDriver, result: FinalReply) -> int:
-    return Counter(event["type"] for event in _events_of(stage, result.transaction_id))["Confirmed"]
+def _count_confirmations(stage: LoadDriver, result: FinalReply) -> int:
+    return Counter(event["type"] for event in _transaction_events(stage, result.transaction_id))["Confirmed"]
 
 
-def _count_logged(data: Path, results: Sequence[FinalReply]) -> int:
+def _count_logged_results(data: Path, results: Sequence[FinalReply]) -> int:
     """Count the results received by clients that a server's log records with the same status."""
     model = LatencyReadModel(len(results) * 2 + 1_000_000)
-    with opened(data) as log:
-        for batch in committed(log):
-            model.feed(batch)
-    rows = (model.requests.get((result.faculty_id, key_of(request_id_of(result.transaction_id)))) for result in results)
+    with open_log_readonly(data) as log:
+        for batch in committed_batches(log):
+            model.apply_batch(batch)
+    rows = (
+        model.requests.get((result.faculty_id, request_id_key(request_id_of(result.transaction_id))))
+        for result in results
+    )
     return sum(row is not None and row.ended == result.status for row, result in zip(rows, results, strict=True))
 
 
-def _until(condition: Callable[[], bool]) -> None:
+def _poll_until(condition: Callable[[], bool]) -> None:
     """Poll `condition` for up to `SEEN_WITHIN_S`. A timeout is not an error: the case reports whatever it observes."""
     deadline_s = time.monotonic() + SEEN_WITHIN_S
     while not condition() and time.monotonic() < deadline_s:
@@ -289,7 +309,7 @@ def _until(condition: Callable[[], bool]) -> None:
 
 
 @contextmanager
-def _in_background(action: Callable[[], None]) -> Iterator[None]:
+def _run_in_background(action: Callable[[], None]) -> Iterator[None]:
     """Run `action` in a background thread, and join it when the block exits."""
     thread = Thread(target=action, daemon=True)
     thread.start()
@@ -300,28 +320,28 @@ def _in_background(action: Callable[[], None]) -> Iterator[None]:
 
 
 @contextmanager
-def _relayed(
+def _route_faculty_through_relays(
     stage: LoadDriver, faculty: FacultyConfig, directory: Path
 ) -> Iterator[tuple[Sequence[TcpRelay], Sequence[TcpRelay]]]:
     """Restart a faculty with its request and heartbeat connections routed through relays, and yield those relays."""
     with contextlib.ExitStack() as stack:
 
-        def relay(endpoint: str) -> tuple[TcpRelay, str]:
+        def start_relay(endpoint: str) -> tuple[TcpRelay, str]:
             proxy = TcpRelay(int(endpoint.rpartition(":")[2]))
             stack.callback(proxy.close)
             return proxy, f"tcp://127.0.0.1:{proxy.port}"
 
-        relays = [(relay(server.requests), relay(server.heartbeats)) for server in stage.config.servers]
+        relays = [(start_relay(server.requests), start_relay(server.heartbeats)) for server in stage.config.servers]
         servers = tuple(
             replace(server, requests=requests[1], heartbeats=heartbeats[1])
             for server, (requests, heartbeats) in zip(stage.config.servers, relays, strict=True)
         )
         path = directory / "relayed.toml"
-        path.write_text(render(replace(stage.config, servers=servers), directory), encoding="utf-8")
+        path.write_text(render_toml(replace(stage.config, servers=servers), directory), encoding="utf-8")
         name = f"faculty-{faculty.id}"
         supervisor = stage.cluster.supervisor
         os.kill(supervisor.pids()[name], signal.SIGTERM)
-        _until(lambda: name in supervisor.turn())
+        _poll_until(lambda: name in supervisor.poll_exited())
         supervisor.start({name: ["faculty", str(faculty.id), "--config", str(path)]})
-        _until(lambda: bool((fetch_status(faculty.http) or {}).get("follows")))
+        _poll_until(lambda: bool((fetch_status(faculty.http) or {}).get("follows")))
         yield [requests for (requests, _), _ in relays], [heartbeats for _, (heartbeats, _) in relays]

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from ops.lab.report.run_record import AcceptanceResult, LoadSpec, RunRecord
-from ops.lab.report.statistics import nearest_rank, summarise
+from ops.lab.report.statistics import nearest_rank_percentile, summarize_durations
 from ops.terminal.output import natural_sort_key
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
 from projections.rooms.history.latency import LatencyReadModel, RequestLatency
@@ -41,13 +41,15 @@ class RequestGroup(NamedTuple):
     requests: Sequence[RequestLatency]
 
 
-def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | None, rooms: Sequence[Plain]) -> Plain:
+def build_report_data(
+    config: ClusterConfig, model: LatencyReadModel, run: RunRecord | None, rooms: Sequence[Plain]
+) -> Plain:
     """Return all data of a report.
 
     Durations are in milliseconds, and timeline positions are relative to when the primary was killed.
     """
     requests = list(model.requests.values())
-    cells = _cells_of_run(run, requests) if run is not None else _cells_by_pattern(requests)
+    cells = _group_requests_by_workload(run, requests) if run is not None else _group_requests_by_pattern(requests)
     names = {faculty.id: faculty.name for faculty in config.faculties}
     return {
         "format": FORMAT,
@@ -61,17 +63,17 @@ def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | Non
             "host": dict(run.host),
             "settings": dict(run.settings),
         },
-        "loads": [_load_statistics(cell) for cell in cells],
-        "legs": [leg for cell in cells for leg in _legs(cell)],
-        "programs": _programs(cells, names),
+        "loads": [_workload_statistics(cell) for cell in cells],
+        "legs": [leg for cell in cells for leg in _protocol_step_statistics(cell)],
+        "programs": _outcomes_by_program(cells, names),
         "recoveries": [recovery._asdict() for recovery in model.recoveries],
-        "strike": None if run is None else _strike(run, requests),
-        "steps": [] if run is None else list(_steps(run, requests)),
-        "cases": [] if run is None else [_case(case, run) for case in run.cases],
+        "strike": None if run is None else _primary_kill_data(run, requests),
+        "steps": [] if run is None else list(_stress_step_data(run, requests)),
+        "cases": [] if run is None else [_acceptance_case_data(case, run) for case in run.cases],
         "usage": []
         if run is None
         else [
-            _usage(item.process, asdict(item))
+            _resource_usage_data(item.process, asdict(item))
             for item in sorted(run.usage, key=lambda item: natural_sort_key(item.process))
         ],
         "rooms": list(rooms),
@@ -79,7 +81,7 @@ def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | Non
     }
 
 
-def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[RequestGroup]:
+def _group_requests_by_workload(run: RunRecord, requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     by_term: dict[str, list[RequestLatency]] = {}
     for request in requests:
         by_term.setdefault(request.term or "", []).append(request)
@@ -93,7 +95,7 @@ def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[Re
     return cells
 
 
-def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
+def _group_requests_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     """Group requests by messaging pattern, for a cluster whose load did not come from `aulario report --run`."""
     by_pattern: dict[str, list[RequestLatency]] = {}
     for request in requests:
@@ -105,7 +107,7 @@ def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     ]
 
 
-def _key(cell: RequestGroup) -> Plain:
+def _workload_fields(cell: RequestGroup) -> Plain:
     return {
         "pattern": cell.pattern,
         "classrooms": cell.load.classrooms if cell.load else None,
@@ -113,14 +115,14 @@ def _key(cell: RequestGroup) -> Plain:
     }
 
 
-def _load_statistics(cell: RequestGroup) -> Plain:
+def _workload_statistics(cell: RequestGroup) -> Plain:
     requests = cell.requests
     statuses = Counter(request.status for request in requests)
     satisfied = statuses[ACCEPTED]
     refused_count = statuses[UNAVAILABLE] + statuses[INVALID]
     waits_us = [request.program_us if request.program_us is not None else request.faculty_us for request in requests]
     return {
-        **_key(cell),
+        **_workload_fields(cell),
         "rounds": cell.rounds,
         "requests": len(requests),
         "satisfied": satisfied,
@@ -130,36 +132,40 @@ def _load_statistics(cell: RequestGroup) -> Plain:
         "refused": refused_count,
         "unanswered": len(requests) - satisfied - statuses[DENIED] - statuses[CANCELED] - refused_count,
         "per_second": round(len(requests) / cell.seconds, 1) if cell.seconds else None,
-        "server": _summary(request.server_sol_res_us for request in requests),
-        "faculty": _summary(request.faculty_sol_res_us for request in requests),
-        "program": _summary(waits_us),
+        "server": _duration_summary(request.server_sol_res_us for request in requests),
+        "faculty": _duration_summary(request.faculty_sol_res_us for request in requests),
+        "program": _duration_summary(waits_us),
         "seen_by": "program" if any(request.program_us is not None for request in requests) else "faculty",
         "distribution": {
-            "server": _distribution(request.server_sol_res_us for request in requests),
-            "program": _distribution(waits_us),
+            "server": _percentiles_ms(request.server_sol_res_us for request in requests),
+            "program": _percentiles_ms(waits_us),
         },
     }
 
 
-def _summary(durations_us: Iterable[int | None]) -> Plain | None:
-    summary = summarise(durations_us)
+def _duration_summary(durations_us: Iterable[int | None]) -> Plain | None:
+    summary = summarize_durations(durations_us)
     return None if summary is None else summary._asdict()
 
 
-def _distribution(durations_us: Iterable[int | None]) -> list[float]:
+def _percentiles_ms(durations_us: Iterable[int | None]) -> list[float]:
     """Return the 1st to 100th percentiles of the durations, in milliseconds."""
     sorted_durations = sorted(duration_us for duration_us in durations_us if duration_us is not None)
-    return [nearest_rank(sorted_durations, percent) / 1_000 for percent in range(1, 101)] if sorted_durations else []
+    return (
+        [nearest_rank_percentile(sorted_durations, percent) / 1_000 for percent in range(1, 101)]
+        if sorted_durations
+        else []
+    )
 
 
-def _legs(cell: RequestGroup) -> Iterator[Plain]:
+def _protocol_step_statistics(cell: RequestGroup) -> Iterator[Plain]:
     for column, (measured_by, leg) in LEGS.items():
-        summary = _summary(getattr(request, column) for request in cell.requests)
+        summary = _duration_summary(getattr(request, column) for request in cell.requests)
         if summary is not None:
-            yield {**_key(cell), "measured_by": measured_by, "leg": leg, **summary}
+            yield {**_workload_fields(cell), "measured_by": measured_by, "leg": leg, **summary}
 
 
-def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[Plain]:
+def _outcomes_by_program(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[Plain]:
     """Count each program's satisfied and unsatisfied requests, separately for each workload of the report."""
     programs: dict[tuple[int, str], list[Plain]] = {}
     for cell in cells:
@@ -168,7 +174,7 @@ def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[P
             program = request.program or "?"
             counts.setdefault((request.faculty_id, program), Counter())[request.is_satisfied] += 1
         for key, counted in counts.items():
-            row = {**_key(cell), "satisfied": counted[True], "unsatisfied": counted[False]}
+            row = {**_workload_fields(cell), "satisfied": counted[True], "unsatisfied": counted[False]}
             programs.setdefault(key, []).append(row)
     return [
         {"faculty_id": faculty_id, "faculty": names.get(faculty_id, str(faculty_id)), "program": program, "loads": rows}
@@ -176,7 +182,7 @@ def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[P
     ]
 
 
-def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
+def _primary_kill_data(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
     primary_kill = run.strike
     if primary_kill is None:
         return None
@@ -196,14 +202,14 @@ def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
     }  # fmt: skip
 
 
-def _case(case: AcceptanceResult, run: RunRecord) -> Plain:
+def _acceptance_case_data(case: AcceptanceResult, run: RunRecord) -> Plain:
     """Return a case's result. CP8 counts as not measured if it was stored as met with an impossible recovery time."""
     if case.name == "CP8" and case.is_met and run.strike is not None and run.strike.first_reply_ms is None:
         case = replace(case, is_met=None, told={**case.told, "ms": None})
     return asdict(case)
 
 
-def _steps(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
+def _stress_step_data(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
     for step in run.steps:
         matching_requests = [
             request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix
@@ -217,11 +223,11 @@ def _steps(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain
             "answered": answered,
             "refused": len(matching_requests) - answered,
             "per_second": round(len(matching_requests) / seconds, 1),
-            "program": _summary(request.program_us for request in matching_requests),
+            "program": _duration_summary(request.program_us for request in matching_requests),
         }
 
 
-def _usage(process: str, samples: Mapping[str, Any]) -> Plain:
+def _resource_usage_data(process: str, samples: Mapping[str, Any]) -> Plain:
     cpu, resident = samples["cpu_percent"], samples["resident_bytes"]
     first_us = samples["at_us"][0] if samples["at_us"] else 0
     return {

@@ -43,23 +43,23 @@ class Axis:
 
     def __init__(self, values: Sequence[float], low_px: float, high_px: float, *, log: bool, from_zero: bool) -> None:
         low, high = min(values), max(values)
-        self._log = log
+        self._is_logarithmic = log
         self._low_px, self._high_px = low_px, high_px
         if log:
-            self.ticks = _decades(low, high)
-            self._low, self._high = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
+            self.ticks = _logarithmic_ticks(low, high)
+            self._range_min, self._range_max = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
         else:
-            self.ticks = _round_steps(0.0 if from_zero else low, high)
-            self._low, self._high = self.ticks[0], self.ticks[-1]
+            self.ticks = _linear_ticks(0.0 if from_zero else low, high)
+            self._range_min, self._range_max = self.ticks[0], self.ticks[-1]
 
-    def px(self, value: float) -> float:
+    def to_pixels(self, value: float) -> float:
         """Return the pixel position of a value."""
-        position = math.log10(value) if self._log else value
-        share = (position - self._low) / (self._high - self._low)
+        position = math.log10(value) if self._is_logarithmic else value
+        share = (position - self._range_min) / (self._range_max - self._range_min)
         return round(self._low_px + share * (self._high_px - self._low_px), 1)
 
 
-def _round_steps(low: float, high: float) -> list[float]:
+def _linear_ticks(low: float, high: float) -> list[float]:
     span = (high - low) or 1.0
     step = 10 ** math.floor(math.log10(span / TICKS_ABOUT))
     step *= next(factor for factor in (1, 2, 5, 10) if span / (step * factor) <= TICKS_ABOUT + 1)
@@ -67,7 +67,7 @@ def _round_steps(low: float, high: float) -> list[float]:
     return [round(number * step, 10) for number in range(first, max(last, first + 1) + 1)]
 
 
-def _decades(low: float, high: float) -> list[float]:
+def _logarithmic_ticks(low: float, high: float) -> list[float]:
     """Return logarithmic ticks at 1, 2 and 5 times each power of ten, covering the range from `low` to `high`."""
     ticks = [
         factor * 10.0**power
@@ -78,19 +78,21 @@ def _decades(low: float, high: float) -> list[float]:
     return ticks[first : max(last, first + 1) + 1]
 
 
-def lines(series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False) -> str:
+def render_line_chart(
+    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False
+) -> str:
     """Render a line chart, or return an empty string if there is no data."""
-    return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, markers=(), as_dots=False)
+    return _render_plot(series, x_label, y_label, log_x=log_x, log_y=log_y, markers=(), as_dots=False)
 
 
-def dots(
+def render_scatter_plot(
     series: Sequence[Series], x_label: str, y_label: str, markers: Sequence[AxisMarker], *, log_y: bool = False
 ) -> str:
     """Render a scatter plot with vertical markers, or return an empty string if there is no data."""
-    return _plot(series, x_label, y_label, log_x=False, log_y=log_y, markers=markers, as_dots=True)
+    return _render_plot(series, x_label, y_label, log_x=False, log_y=log_y, markers=markers, as_dots=True)
 
 
-def _plot(
+def _render_plot(
     series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, markers: Sequence[AxisMarker],
     as_dots: bool,
 ) -> str:  # fmt: skip
@@ -101,17 +103,19 @@ def _plot(
     values = [value for item in series for _, value in item.points if value is not None]
     x = Axis(xs, LEFT, WIDTH - RIGHT, log=log_x, from_zero=False)
     y = Axis(values, HEIGHT - BOTTOM, TOP, log=log_y, from_zero=True)
-    parts = [_grid(x, y, x_label, y_label)]
+    parts = [_render_grid(x, y, x_label, y_label)]
     for number, item in enumerate(series):
-        pieces = [[(x.px(a), y.px(b)) for a, b in piece] for piece in _segments(item.points)]
-        parts.append(_dots(number, pieces) if as_dots else _line(number, pieces))
-    parts += [_mark(x, mark, to_the_left=number == 0 and len(markers) > 1) for number, mark in enumerate(markers)]
+        pieces = [[(x.to_pixels(a), y.to_pixels(b)) for a, b in piece] for piece in _split_at_gaps(item.points)]
+        parts.append(_render_series_dots(number, pieces) if as_dots else _render_series_line(number, pieces))
+    parts += [
+        _render_marker(x, mark, to_the_left=number == 0 and len(markers) > 1) for number, mark in enumerate(markers)
+    ]
     swatch = _dot_swatch if as_dots else _line_swatch
-    svg = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if markers else 0)
-    return svg + _legend([(swatch(i), item.name) for i, item in enumerate(series)])
+    svg = _wrap_in_svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if markers else 0)
+    return svg + _render_legend([(swatch(i), item.name) for i, item in enumerate(series)])
 
 
-def _segments(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[float, float]]]:
+def _split_at_gaps(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[float, float]]]:
     """Split a series into contiguous segments at its gaps."""
     pieces: list[list[tuple[float, float]]] = [[]]
     for x, y in points:
@@ -122,31 +126,32 @@ def _segments(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[f
     return [piece for piece in pieces if piece]
 
 
-def _dots(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
+def _render_series_dots(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
     shape = "".join(f'<circle cx="{a}" cy="{b}" r="2.2"/>' for piece in pieces for a, b in piece)
-    return f'<g fill="{_colour(number)}" fill-opacity=".6">{shape}</g>'
+    return f'<g fill="{_series_color(number)}" fill-opacity=".6">{shape}</g>'
 
 
-def _line(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
+def _render_series_line(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
     polylines = "".join(
-        f'<polyline points="{" ".join(f"{a},{b}" for a, b in piece)}" {_stroke(number)}/>' for piece in pieces
+        f'<polyline points="{" ".join(f"{a},{b}" for a, b in piece)}" {_series_stroke_attributes(number)}/>'
+        for piece in pieces
     )
     shows_every_point = sum(map(len, pieces)) <= POINTS_SHOWN_MAX
     marked = [point for piece in pieces if shows_every_point or len(piece) == 1 for point in piece]
     shape = "".join(f'<circle cx="{a}" cy="{b}" r="3"/>' for a, b in marked)
-    return polylines + (f'<g fill="{_colour(number)}">{shape}</g>' if shape else "")
+    return polylines + (f'<g fill="{_series_color(number)}">{shape}</g>' if shape else "")
 
 
-def _colour(number: int) -> str:
+def _series_color(number: int) -> str:
     return COLOURS[number % len(COLOURS)]
 
 
-def _stroke(number: int) -> str:
+def _series_stroke_attributes(number: int) -> str:
     dash = DASHES[number % len(DASHES)]
-    return f'fill="none" stroke="{_colour(number)}" stroke-width="2" stroke-dasharray="{dash}"'
+    return f'fill="none" stroke="{_series_color(number)}" stroke-width="2" stroke-dasharray="{dash}"'
 
 
-def bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
+def render_stacked_bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
     """Render one stacked bar per name.
 
     The y value of a series' n-th point is its segment of the n-th bar. There can be at most one series per color in
@@ -158,24 +163,24 @@ def bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
     y = Axis([0.0, *totals], HEIGHT - BOTTOM, TOP, log=False, from_zero=True)
     slot = (WIDTH - LEFT - RIGHT) / len(names)
     width = min(slot * 0.7, BAR_WIDTH_MAX)
-    elements = [_y_grid(y, y_label)]
+    elements = [_render_y_grid(y, y_label)]
     for i, name in enumerate(names):
         left, base = LEFT + slot * (i + 0.5) - width / 2, 0.0
         for number, item in enumerate(parts_of):
             value = item.points[i][1] or 0.0
-            top_px, base_px = y.px(base + value), y.px(base)
+            top_px, base_px = y.to_pixels(base + value), y.to_pixels(base)
             elements.append(
                 f'<rect x="{left:.1f}" y="{top_px}" width="{width:.1f}" height="{base_px - top_px:.1f}" '
                 f'fill="{BAR_COLOURS[number]}"><title>{escape(name)}: {escape(item.name)} {value:g}</title>'
                 "</rect>"
             )
             base += value
-        elements.append(_bar_name(LEFT + slot * (i + 0.5), name))
+        elements.append(_render_bar_label(LEFT + slot * (i + 0.5), name))
     present = [i for i, item in enumerate(parts_of) if any(value for _, value in item.points)]
-    return _svg(elements, y_label) + _legend([(_bar_swatch(i), parts_of[i].name) for i in present])
+    return _wrap_in_svg(elements, y_label) + _render_legend([(_bar_swatch(i), parts_of[i].name) for i in present])
 
 
-def _bar_name(x: float, name: str) -> str:
+def _render_bar_label(x: float, name: str) -> str:
     """Render a bar's label with one word per line."""
     words = [
         f'<tspan x="{x:.1f}" dy="{0 if i == 0 else 12}">{escape(word)}</tspan>' for i, word in enumerate(name.split())
@@ -183,24 +188,24 @@ def _bar_name(x: float, name: str) -> str:
     return f'<text x="{x:.1f}" y="{HEIGHT - BOTTOM + 14}" text-anchor="middle" class="small">{"".join(words)}</text>'
 
 
-def _grid(x: Axis, y: Axis, x_label: str, y_label: str) -> str:
+def _render_grid(x: Axis, y: Axis, x_label: str, y_label: str) -> str:
     base = HEIGHT - BOTTOM
-    parts = [_y_grid(y, y_label)]
+    parts = [_render_y_grid(y, y_label)]
     for tick in x.ticks:
-        position = x.px(tick)
+        position = x.to_pixels(tick)
         parts.append(f'<line x1="{position}" y1="{base}" x2="{position}" y2="{base + 4}" class="axis"/>')
-        parts.append(f'<text x="{position}" y="{base + 16}" text-anchor="middle">{_number(tick)}</text>')
+        parts.append(f'<text x="{position}" y="{base + 16}" text-anchor="middle">{_format_number(tick)}</text>')
     middle = (LEFT + WIDTH - RIGHT) / 2
     parts.append(f'<text x="{middle}" y="{HEIGHT - 8}" text-anchor="middle" class="label">{escape(x_label)}</text>')
     return "".join(parts)
 
 
-def _y_grid(y: Axis, y_label: str) -> str:
+def _render_y_grid(y: Axis, y_label: str) -> str:
     parts = []
     for tick in y.ticks:
-        position = y.px(tick)
+        position = y.to_pixels(tick)
         parts.append(f'<line x1="{LEFT}" y1="{position}" x2="{WIDTH - RIGHT}" y2="{position}" class="grid"/>')
-        parts.append(f'<text x="{LEFT - 6}" y="{position + 4}" text-anchor="end">{_number(tick)}</text>')
+        parts.append(f'<text x="{LEFT - 6}" y="{position + 4}" text-anchor="end">{_format_number(tick)}</text>')
     middle = (TOP + HEIGHT - BOTTOM) / 2
     parts.append(
         f'<text x="12" y="{middle}" text-anchor="middle" class="label" transform="rotate(-90 12 {middle})">'
@@ -209,9 +214,9 @@ def _y_grid(y: Axis, y_label: str) -> str:
     return "".join(parts)
 
 
-def _mark(x: Axis, marker: AxisMarker, *, to_the_left: bool) -> str:
+def _render_marker(x: Axis, marker: AxisMarker, *, to_the_left: bool) -> str:
     """Render a vertical marker, with its label above the plot so that it covers no points."""
-    position = x.px(marker.x)
+    position = x.to_pixels(marker.x)
     anchor, offset = ("end", -4) if to_the_left else ("start", 4)
     return (
         f'<line x1="{position}" y1="{TOP - MARK_WORDS}" x2="{position}" y2="{HEIGHT - BOTTOM}" class="mark"/>'
@@ -219,13 +224,13 @@ def _mark(x: Axis, marker: AxisMarker, *, to_the_left: bool) -> str:
     )
 
 
-def _svg(parts: Sequence[str], title: str, above: int = 0) -> str:
+def _wrap_in_svg(parts: Sequence[str], title: str, above: int = 0) -> str:
     """Wrap elements in an `<svg>` tag, with `above` extra pixels at the top."""
     box = f"0 {-above} {WIDTH} {HEIGHT + above}"
     return f'<svg viewBox="{box}" role="img" aria-label="{escape(title)}">{"".join(parts)}</svg>'
 
 
-def _legend(entries: Sequence[tuple[str, str]]) -> str:
+def _render_legend(entries: Sequence[tuple[str, str]]) -> str:
     """Render a legend from (swatch, name) pairs. A single series needs none, because the axis label names it."""
     if len(entries) < 2:
         return ""
@@ -237,16 +242,16 @@ def _legend(entries: Sequence[tuple[str, str]]) -> str:
 
 
 def _line_swatch(number: int) -> str:
-    return f'<line x1="0" y1="6" x2="26" y2="6" {_stroke(number)}/>'
+    return f'<line x1="0" y1="6" x2="26" y2="6" {_series_stroke_attributes(number)}/>'
 
 
 def _dot_swatch(number: int) -> str:
-    return f'<circle cx="13" cy="6" r="4" fill="{_colour(number)}"/>'
+    return f'<circle cx="13" cy="6" r="4" fill="{_series_color(number)}"/>'
 
 
 def _bar_swatch(number: int) -> str:
     return f'<line x1="6" y1="6" x2="20" y2="6" stroke="{BAR_COLOURS[number]}" stroke-width="12"/>'
 
 
-def _number(value: float) -> str:
+def _format_number(value: float) -> str:
     return f"{value:g}".replace("-", "\N{MINUS SIGN}")

@@ -11,17 +11,17 @@ from typing import Any
 
 import click
 
-from ops.cluster.launcher import interrupt_on_signals, undisturbed
-from ops.config.directory import config_in_force, is_cluster
+from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from ops.config.directory import config_in_force, is_cluster_directory
 from ops.lab.report import tables
-from ops.lab.report.aggregation import figures
-from ops.lab.report.latency_reader import longest_log, read_requests
+from ops.lab.report.aggregation import build_report_data
+from ops.lab.report.latency_reader import longest_log_directory, read_request_latencies
 from ops.lab.report.output_files import PAGE, write_files
-from ops.lab.report.room_counts import rooms_by_state
-from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_told
-from ops.lab.report.terminal_table3 import table3_lines
-from ops.lab.report.translations import LANGUAGES, words_of
-from ops.log.subprocess_reader import from_child
+from ops.lab.report.room_counts import count_rooms_by_state
+from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_saved_replies
+from ops.lab.report.terminal_table3 import format_latency_table
+from ops.lab.report.translations import LANGUAGES, load_report_translations
+from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
@@ -68,61 +68,65 @@ def report(
     """
     directory = directory.absolute()
     if runs:
-        _run(directory, repeat=repeat or REPEAT, mirrored=mirrored, only_table3=only_table3, everything=everything)
+        _run_workloads(
+            directory, repeat=repeat or REPEAT, mirrored=mirrored, only_table3=only_table3, everything=everything
+        )
     else:
         for option, is_given in (("--all", everything), ("--mirrored", mirrored), ("--repeat", repeat is not None)):
             if is_given:
                 raise click.UsageError(f"{option} requires --run")
     try:
-        run, results = read_run(directory), read_told(directory)
+        run, results = read_run(directory), read_saved_replies(directory)
     except InvalidRunFile as error:
         raise click.UsageError(str(error)) from None
     config = config_in_force(directory / CLUSTER if run is not None else directory)
     output_dir = directory if run is not None else directory / "report"
     output_dir.mkdir(exist_ok=True)
 
-    def generate() -> dict[str, Any]:
-        model = read_requests(config, output_dir, results)
-        data = figures(config, model, run, rooms_by_state(longest_log(config), _terms_shown(run)))
+    def generate_report() -> dict[str, Any]:
+        model = read_request_latencies(config, output_dir, results)
+        data = build_report_data(
+            config, model, run, count_rooms_by_state(longest_log_directory(config), _terms_to_show(run))
+        )
         write_files(output_dir, data, model, language)
         return data
 
-    data = generate() if runs else from_child(directory, generate)
+    data = generate_report() if runs else call_in_child_process(directory, generate_report)
     click.echo(f"written: {output_dir / PAGE} and the CSV tables in the same directory", err=True)
-    _print(data, language, output, only_table3)
+    _print_report(data, language, output, only_table3)
     unmet = [case["name"] for case in data["cases"] if case["is_met"] is False]
     raise click.exceptions.Exit(REFUSED if unmet else OK)
 
 
-def _run(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, everything: bool) -> None:
-    from ops.lab.report.runner import RunOptions, run
+def _run_workloads(directory: Path, *, repeat: int, mirrored: bool, only_table3: bool, everything: bool) -> None:
+    from ops.lab.report.runner import RunOptions, run_measurement_plan
 
     if any((directory / name).exists() for name in (RUN_FILE, CLUSTER, PAGE)):
         raise CommandExit(f"{directory} already contains a run: choose another directory", REFUSED)
-    if is_cluster(directory):
+    if is_cluster_directory(directory):
         raise CommandExit(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
     directory.mkdir(parents=True, exist_ok=True)
     interrupt_on_signals()
     plan = RunOptions(repeat=repeat, mirrored=mirrored, failover=not only_table3, cases=everything)
     try:
-        run(directory, plan, lambda message: click.echo(message, err=True))
+        run_measurement_plan(directory, plan, lambda message: click.echo(message, err=True))
     except KeyboardInterrupt:
-        with undisturbed():
+        with ignore_interrupts():
             shutil.rmtree(directory / CLUSTER, ignore_errors=True)  # a partial run cannot be reported
         raise
 
 
-def _terms_shown(run: RunRecord | None) -> dict[str, str] | None:
+def _terms_to_show(run: RunRecord | None) -> dict[str, str] | None:
     """Return the terms whose rooms the report shows: each workload's last term, mapped to the workload's name."""
     if run is None:
         return None
     last = {round_.load: round_.term for round_ in run.rounds}
-    return {term: tables.load_name(asdict(load)) for load, term in last.items()}
+    return {term: tables.workload_name(asdict(load)) for load, term in last.items()}
 
 
-def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) -> None:
-    words = words_of(language)
-    table3 = tables.table3(data, words)
+def _print_report(data: dict[str, Any], language: str, output: str, only_table3: bool) -> None:
+    words = load_report_translations(language)
+    table3 = tables.build_latency_table(data, words)
     if output == JSON:
         print_json(json.loads(json.dumps(data)))
         return
@@ -131,19 +135,19 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
         return
     width = shutil.get_terminal_size((PIPED_WIDTH, 0)).columns
     if data["loads"]:
-        click.echo("\n".join(["", words["table3"], *table3_lines(table3, width)]))
+        click.echo("\n".join(["", words["table3"], *format_latency_table(table3, width)]))
     else:
         click.echo(words["no_timings"])
     if only_table3:
         return
     if data["loads"]:
         click.echo()
-    _print_table(tables.legs(data, words), words["legs"])
-    _print_table(tables.recoveries(data, words), words["recovery"])
-    _print_table(tables.steps(data, words), words["stress"])
-    for name, _, observation, verdict in tables.cases(data, words).rows:
+    _print_table(tables.build_protocol_step_table(data, words), words["legs"])
+    _print_table(tables.build_failover_table(data, words), words["recovery"])
+    _print_table(tables.build_stress_table(data, words), words["stress"])
+    for name, _, observation, verdict in tables.build_acceptance_table(data, words).rows:
         click.echo(textwrap.fill(f"{name:<5} {verdict}: {observation}", width, subsequent_indent=" " * 6))
-    for message in tables.conclusions(data, words):
+    for message in tables.conclusion_sentences(data, words):
         click.echo(textwrap.fill(message, width))
 
 

@@ -8,9 +8,9 @@ from html import escape
 from typing import Any, Final
 
 from ops.lab.report import tables
-from ops.lab.report.charts import AxisMarker, Series, bars, dots, lines
-from ops.lab.report.tables import ReportTable, Words, load_name
-from ops.lab.report.usage_series import FACULTIES, over_time
+from ops.lab.report.charts import AxisMarker, Series, render_line_chart, render_scatter_plot, render_stacked_bars
+from ops.lab.report.tables import ReportTable, Words, workload_name
+from ops.lab.report.usage_series import FACULTIES, usage_time_series
 
 Plain = Mapping[str, Any]
 
@@ -60,18 +60,18 @@ summary{cursor:pointer;font-weight:600;margin:.6em 0}
 """
 
 
-def page(figures: Plain, words: Words, language: str) -> str:
+def render_report_page(figures: Plain, words: Words, language: str) -> str:
     """Render the complete HTML document."""
     parts = [
-        _header(figures, words),
-        _table3(figures, words),
-        _legs(figures, words),
-        _recovery(figures, words),
-        _steps(figures, words),
-        _usage(figures, words),
-        _rooms(figures, words),
-        _cases(figures, words),
-        _conclusion(figures, words),
+        _render_header(figures, words),
+        _render_latency_table(figures, words),
+        _render_protocol_steps(figures, words),
+        _render_recovery_section(figures, words),
+        _render_stress_section(figures, words),
+        _render_resource_usage(figures, words),
+        _render_room_charts(figures, words),
+        _render_acceptance_cases(figures, words),
+        _render_conclusion(figures, words),
         f'<p class="soft">{escape(words["footer"])}</p>',
     ]
     return (
@@ -82,7 +82,7 @@ def page(figures: Plain, words: Words, language: str) -> str:
     )
 
 
-def _header(figures: Plain, words: Words) -> str:
+def _render_header(figures: Plain, words: Words) -> str:
     run = figures["run"]
     if run is None:
         description = words["no_run"].format(cluster_id=figures["cluster_id"])
@@ -92,7 +92,7 @@ def _header(figures: Plain, words: Words) -> str:
     return f"<h1>{escape(words['title'])}</h1>\n<p>{escape(description)}</p>\n"
 
 
-def _table3(figures: Plain, words: Words) -> str:
+def _render_latency_table(figures: Plain, words: Words) -> str:
     if not figures["loads"]:
         return f"<p>{escape(words['no_timings'])}</p>\n"
     description = words["table3_about" if figures["run"] else "table3_read"]
@@ -100,43 +100,45 @@ def _table3(figures: Plain, words: Words) -> str:
     if any(load["seen_by"] == "faculty" for load in figures["loads"]):
         notes.append(words["seen_by_faculty"])
     charts = [
-        _figure(words[f"distribution_{measured_by}"], lines(
-            [Series(load_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
+        _render_figure(words[f"distribution_{measured_by}"], render_line_chart(
+            [Series(workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
              for load in figures["loads"] if (distribution := load["distribution"][measured_by])],
             words["ms"], words["share"], log_x=True,
         ))
         for measured_by in ("server", "program")
     ]  # fmt: skip
     return (
-        _section(words["table3"], " ".join(notes))
-        + _table(tables.table3(figures, words), "figures table3")
-        + _charts(charts)
-        + _collapsible(words["by_program"], _table(tables.programs(figures, words)))
+        _render_section_heading(words["table3"], " ".join(notes))
+        + _render_table(tables.build_latency_table(figures, words), "figures table3")
+        + _render_chart_group(charts)
+        + _render_collapsible(words["by_program"], _render_table(tables.build_program_table(figures, words)))
     )
 
 
-def _legs(figures: Plain, words: Words) -> str:
+def _render_protocol_steps(figures: Plain, words: Words) -> str:
     if not figures["legs"]:
         return ""
-    table = _table(tables.legs(figures, words), "dense")
-    return _section(words["legs"], words["legs_about"]) + _collapsible(words["every_leg"], table)
+    table = _render_table(tables.build_protocol_step_table(figures, words), "dense")
+    return _render_section_heading(words["legs"], words["legs_about"]) + _render_collapsible(words["every_leg"], table)
 
 
-def _recovery(figures: Plain, words: Words) -> str:
+def _render_recovery_section(figures: Plain, words: Words) -> str:
     if not figures["recoveries"]:
-        return _section(words["recovery"], words["no_recovery"])
+        return _render_section_heading(words["recovery"], words["no_recovery"])
     primary_kill = figures["strike"]
     description = words["recovery_log"]
     chart = ""
     if primary_kill is not None:
         description = f"{words['recovery_about'].format(**primary_kill)} {description}"
-        chart = _timeline(primary_kill, words)
+        chart = _render_failover_timeline(primary_kill, words)
     return (
-        _section(words["recovery"], description) + _table(tables.recoveries(figures, words), "figures numbered") + chart
+        _render_section_heading(words["recovery"], description)
+        + _render_table(tables.build_failover_table(figures, words), "figures numbered")
+        + chart
     )
 
 
-def _timeline(primary_kill: Plain, words: Words) -> str:
+def _render_failover_timeline(primary_kill: Plain, words: Words) -> str:
     """Render a scatter plot of each request's duration against its start time since the primary was killed."""
     patterns = sorted({pattern for _, _, pattern in primary_kill["timeline"]})
     series = [
@@ -153,58 +155,64 @@ def _timeline(primary_kill: Plain, words: Words) -> str:
     markers = [AxisMarker(0, words["killed"])]
     if primary_kill["first_reply_ms"] is not None:
         markers.append(AxisMarker(primary_kill["first_reply_ms"], words["first_result"]))
-    return _charts([_figure(words["timeline"], dots(
+    return _render_chart_group([_render_figure(words["timeline"], render_scatter_plot(
         series, words["since_kill"], words["request_ms"], markers, log_y=True,
     ))])  # fmt: skip
 
 
-def _steps(figures: Plain, words: Words) -> str:
+def _render_stress_section(figures: Plain, words: Words) -> str:
     steps = [step for step in figures["steps"] if step["program"]]
     if not steps:
         return ""
-    rate = lines([Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
+    rate = render_line_chart([Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
                  words["programs_at_once"], words["per_second"], log_x=True)  # fmt: skip
-    times = lines(
+    times = render_line_chart(
         [Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
          for name in ("p50", "p95", "p99")],
         words["programs_at_once"], words["ms"], log_x=True, log_y=True,
     )  # fmt: skip
     return (
-        _section(words["stress"], words["stress_about"])
-        + _table(tables.steps(figures, words), "figures numbered")
-        + _charts([_figure(words["stress_rate"], rate), _figure(words["stress_time"], times)])
+        _render_section_heading(words["stress"], words["stress_about"])
+        + _render_table(tables.build_stress_table(figures, words), "figures numbered")
+        + _render_chart_group([_render_figure(words["stress_rate"], rate), _render_figure(words["stress_time"], times)])
     )
 
 
-def _usage(figures: Plain, words: Words) -> str:
+def _render_resource_usage(figures: Plain, words: Words) -> str:
     if not figures["usage"]:
         return ""
     charts = []
     for title, values in (("cpu_chart", "cpu_percent"), ("memory_chart", "resident_mb")):
-        groups = over_time(figures["usage"], values)
+        groups = usage_time_series(figures["usage"], values)
         series = [Series(words["faculties"] if name == FACULTIES else name, groups[name]) for name in groups]
         unit = words[title].rpartition(", ")[2]
-        charts.append(_figure(words[title], lines(series, words["since_start"], unit)))
+        charts.append(_render_figure(words[title], render_line_chart(series, words["since_start"], unit)))
     return (
-        _section(words["usage"], words["usage_about"])
-        + _charts(charts)
-        + _collapsible(words["every_process"], _table(tables.usage(figures, words), "figures"))
+        _render_section_heading(words["usage"], words["usage_about"])
+        + _render_chart_group(charts)
+        + _render_collapsible(
+            words["every_process"], _render_table(tables.build_resource_usage_table(figures, words), "figures")
+        )
     )
 
 
-def _rooms(figures: Plain, words: Words) -> str:
+def _render_room_charts(figures: Plain, words: Words) -> str:
     rooms = figures["rooms"]
     if not rooms:
         return ""
     charts = []
     for kind in ("classrooms", "labs"):
-        parts = [Series(words[state], [(0, _rooms_in(term[kind], state)) for term in rooms]) for state in STATES]
-        chart = bars([term["name"] for term in rooms], parts, words["room_count"])
-        charts.append(_figure(words[kind].capitalize(), chart))
-    return _section(words["rooms"], words["rooms_about"] if figures["run"] else "") + _charts(charts)
+        parts = [
+            Series(words[state], [(0, _count_rooms_in_state(term[kind], state)) for term in rooms]) for state in STATES
+        ]
+        chart = render_stacked_bars([term["name"] for term in rooms], parts, words["room_count"])
+        charts.append(_render_figure(words[kind].capitalize(), chart))
+    return _render_section_heading(
+        words["rooms"], words["rooms_about"] if figures["run"] else ""
+    ) + _render_chart_group(charts)
 
 
-def _rooms_in(occupancy: Plain, state: str) -> float:
+def _count_rooms_in_state(occupancy: Plain, state: str) -> float:
     """Return the number of rooms in one segment of the stacked bar chart of room states.
 
     Mobile labs have their own segment, so they are subtracted from the held rooms first and then from the confirmed
@@ -217,39 +225,41 @@ def _rooms_in(occupancy: Plain, state: str) -> float:
     return float(occupancy[state])
 
 
-def _cases(figures: Plain, words: Words) -> str:
+def _render_acceptance_cases(figures: Plain, words: Words) -> str:
     if not figures["cases"]:
         return ""
     verdicts = {True: "met", False: "not_met", None: "not_measured"}
     verdict_labels = [verdicts[case["is_met"]] for case in figures["cases"]]
-    return _section(words["cases"], "") + _table(tables.cases(figures, words), last_cell_classes=verdict_labels)
+    return _render_section_heading(words["cases"], "") + _render_table(
+        tables.build_acceptance_table(figures, words), last_cell_classes=verdict_labels
+    )
 
 
-def _conclusion(figures: Plain, words: Words) -> str:
-    sentences = tables.conclusions(figures, words)
+def _render_conclusion(figures: Plain, words: Words) -> str:
+    sentences = tables.conclusion_sentences(figures, words)
     if not sentences:
         return ""
     items = "".join(f"<li>{escape(sentence)}</li>" for sentence in sentences)
-    return _section(words["conclusion"], "") + f"<ul>{items}</ul>\n"
+    return _render_section_heading(words["conclusion"], "") + f"<ul>{items}</ul>\n"
 
 
-def _section(title: str, description: str) -> str:
+def _render_section_heading(title: str, description: str) -> str:
     return f"<h2>{escape(title)}</h2>\n" + (f"<p>{escape(description)}</p>\n" if description else "")
 
 
-def _collapsible(title: str, content: str) -> str:
+def _render_collapsible(title: str, content: str) -> str:
     return f"<details><summary>{escape(title)}</summary>{content}</details>\n"
 
 
-def _figure(title: str, svg: str) -> str:
+def _render_figure(title: str, svg: str) -> str:
     return f"<figure><figcaption>{escape(title)}</figcaption>{svg}</figure>" if svg else ""
 
 
-def _charts(figures: Sequence[str]) -> str:
+def _render_chart_group(figures: Sequence[str]) -> str:
     return f'<div class="charts">{"".join(figures)}</div>\n' if any(figures) else ""
 
 
-def _table(table: ReportTable, kind: str = "", last_cell_classes: Sequence[str] = ()) -> str:
+def _render_table(table: ReportTable, kind: str = "", last_cell_classes: Sequence[str] = ()) -> str:
     """Render a table. Cells carry a `data-label`, so that narrow screens can show each row as a labeled block."""
     head = "".join(f"<th>{escape(column)}</th>" for column in table.columns)
     body = []

@@ -10,42 +10,42 @@ from typing import Final
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.latency_file import read_timings
-from ops.config.directory import write_whole
-from ops.log.reader import committed, furthest, logs_here, opened
+from ops.config.directory import write_file_atomically
+from ops.log.reader import committed_batches, local_log_directories, most_advanced_log, open_log_readonly
 from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencyReadModel, LatencySource
 
 TIMINGS_FILE: Final = "timings.json"
 
 
-def read_requests(config: ClusterConfig, keep_in: Path, replies: Sequence[FinalReply]) -> LatencyReadModel:
+def read_request_latencies(config: ClusterConfig, keep_in: Path, replies: Sequence[FinalReply]) -> LatencyReadModel:
     """Return the latencies of all requests, from the longest committed log and the timing files on this host.
 
     The result is cached in `keep_in`. May raise `LogError` or `OSError`.
     """
     path = keep_in / TIMINGS_FILE
-    with opened(longest_log(config)) as log:
-        model = _load_cached(path, log)
-        for batch in committed(log, model.checkpoint.seq + 1):
-            model.feed(batch)
+    with open_log_readonly(longest_log_directory(config)) as log:
+        model = _load_cached_latencies(path, log)
+        for batch in committed_batches(log, model.checkpoint.seq + 1):
+            model.apply_batch(batch)
     for server in config.servers:
         _add_timings(model, SERVER, server.name, server.data)
     for faculty in config.faculties:
         _add_timings(model, FACULTY, f"faculty-{faculty.id}", faculty.data)
     for result in replies:
-        model.tell(result)
-    write_whole(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
+        model.add_final_reply(result)
+    write_file_atomically(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
     return model
 
 
-def longest_log(config: ClusterConfig) -> Path:
+def longest_log_directory(config: ClusterConfig) -> Path:
     """Return the data directory of the local server with the longest committed log.
 
     Raise `CommandExit` if no server is on this machine, or `LogError` if a log cannot be read.
     """
-    return furthest(logs_here(config))
+    return most_advanced_log(local_log_directories(config))
 
 
-def _load_cached(path: Path, log: LmdbLog) -> LatencyReadModel:
+def _load_cached_latencies(path: Path, log: LmdbLog) -> LatencyReadModel:
     """Load the cached request latencies if they were computed from this log, and otherwise return an empty model."""
     try:
         model = LatencyReadModel.from_plain(json.loads(path.read_text(encoding="utf-8")))
@@ -65,4 +65,4 @@ def _add_timings(model: LatencyReadModel, kind: str, name: str, data: Path) -> N
     if timings is not None:
         source = LatencySource(kind, name, timings.since_us)
         for timing in timings.timings:
-            model.take(source, timing)
+            model.add_sample(source, timing)

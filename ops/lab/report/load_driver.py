@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import RequestToSend, run_crowd
+from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurrently
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.launcher import RunningCluster
-from ops.cluster.status_polling import observe, unreadiness
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from projections.rooms.history.latency import FinalReply
 
@@ -38,39 +38,41 @@ class LoadDriver:
         self.told: list[FinalReply] = []
         self.journal = ResultJournal()
         self.sockets = sockets
-        self._securities: dict[int, SocketSecurity] = {}
+        self._credentials_by_faculty: dict[int, SocketSecurity] = {}
 
-    def ask(
+    def send_requests(
         self,
         requests: Iterable[RequestToSend],
         in_flight_max: int,
         on_told: Callable[[FinalReply], None] = lambda _: None,
     ) -> list[FinalReply]:
         """Send the requests, at most `in_flight_max` at a time, and return their results."""
-        results = run_crowd(
+        results = run_concurrently(
             self.config,
             requests,
             in_flight_max,
             context=self.sockets,
-            security_of=self._security_of,
+            security_of=self._faculty_credentials,
             on_told=on_told,
             journal=self.journal,
         )
         self.told += results
         return results
 
-    def _security_of(self, faculty_id: int) -> SocketSecurity:
+    def _faculty_credentials(self, faculty_id: int) -> SocketSecurity:
         """Return the credentials of the key that may act for all programs of a faculty."""
-        security = self._securities.get(faculty_id)
+        security = self._credentials_by_faculty.get(faculty_id)
         if security is None:
-            security = self._securities[faculty_id] = security_of(self.config, principals.program(faculty_id))
+            security = self._credentials_by_faculty[faculty_id] = security_of(
+                self.config, principals.program(faculty_id)
+            )
         return security
 
-    def faculties(self, pattern: str) -> list[FacultyConfig]:
+    def faculties_with_pattern(self, pattern: str) -> list[FacultyConfig]:
         """Return the faculties that use the given messaging pattern."""
         return [faculty for faculty in self.config.faculties if faculty.pattern == pattern]
 
-    def many(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[RequestToSend]:
+    def build_requests(self, count: int, classrooms: int, labs: int, term_prefix: str) -> list[RequestToSend]:
         """Build `count` requests, spread over all programs and over as many terms as are needed to fit them."""
         programs = [(faculty, name) for faculty in self.config.faculties for name in faculty.programs.values()]
         return [
@@ -79,29 +81,31 @@ class LoadDriver:
             for faculty, name in [programs[number % len(programs)]]
         ]
 
-    def primary(self) -> dict[str, Any]:
+    def primary_status(self) -> dict[str, Any]:
         """Return the status of the primary, or raise `CommandExit` if there is none."""
-        active_servers = [server for server in observe(self.config)["servers"] if server["active"]]
+        active_servers = [server for server in fetch_cluster_status(self.config)["servers"] if server["active"]]
         if not active_servers:
             raise CommandExit("the cluster has no primary server", UNREACHABLE)
         return dict(active_servers[0])
 
-    def replaceable_primary(self) -> dict[str, Any]:
+    def await_replaceable_primary(self) -> dict[str, Any]:
         """Wait until the backup is in sync and could take over, then return the status of the primary."""
         self._await_ready()
-        return self.primary()
+        return self.primary_status()
 
     def kill(self, server: dict[str, Any], number: signal.Signals = signal.SIGKILL) -> None:
         """Send a signal to a server's process."""
         os.kill(server["pid"], number)
 
-    def heal(self, killed: str) -> None:
+    def restart_killed_server(self, killed: str) -> None:
         """Restart a killed server and wait until the cluster is in sync. Raise `CommandExit` on failure."""
-        self.cluster.supervisor.revive(f"server-{killed}")
+        self.cluster.supervisor.restart_killed(f"server-{killed}")
         self._await_ready()
 
     def _await_ready(self) -> None:
-        self.cluster.supervisor.await_ready(lambda: unreadiness(observe(self.config)), HEALED_WITHIN_S)
+        self.cluster.supervisor.await_ready(
+            lambda: why_cluster_not_ready(fetch_cluster_status(self.config)), HEALED_WITHIN_S
+        )
 
 
 def first_result_after_failover(results: Sequence[FinalReply], killed_epoch: int, killed_us: int) -> int | None:
@@ -118,7 +122,7 @@ def first_result_after_failover(results: Sequence[FinalReply], killed_epoch: int
 
 
 @contextmanager
-def opened_stage(cluster: RunningCluster) -> Iterator[LoadDriver]:
+def open_load_driver(cluster: RunningCluster) -> Iterator[LoadDriver]:
     """Create a `LoadDriver` for a ready cluster, and close its sockets on exit."""
     with context() as sockets:
         yield LoadDriver(cluster, sockets)

@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from es.durable_files import attach_path_to_errors
-from ops.config.directory import write_whole
+from ops.config.directory import write_file_atomically
 from ops.lab.report import tables
-from ops.lab.report.html_page import page
-from ops.lab.report.translations import words_of
+from ops.lab.report.html_page import render_report_page
+from ops.lab.report.translations import load_report_translations
 from ops.terminal.output import write_csv
 from projections.rooms.history.latency import COLUMNS, LatencyReadModel
 
@@ -27,11 +27,11 @@ USAGE_COLUMNS: Final = ("process", "at_us", "cpu_percent", "resident_mb")
 
 def write_files(directory: Path, figures: Mapping[str, Any], model: LatencyReadModel, language: str) -> None:
     """Write all report files, replacing any existing ones. Raise `OSError` on failure."""
-    words = words_of(language)
+    words = load_report_translations(language)
     directory.mkdir(parents=True, exist_ok=True)
-    write_whole(directory / PAGE, page(figures, words, language))
-    write_whole(directory / FIGURES, json.dumps(figures, ensure_ascii=False) + "\n")
-    table3 = tables.table3(figures, words)
+    write_file_atomically(directory / PAGE, render_report_page(figures, words, language))
+    write_file_atomically(directory / FIGURES, json.dumps(figures, ensure_ascii=False) + "\n")
+    table3 = tables.build_latency_table(figures, words)
     _write_csv(directory / TABLE3, table3.columns, table3.rows)
     _write_csv(directory / LEGS, LEG_COLUMNS, ([leg[name] for name in LEG_COLUMNS] for leg in figures["legs"]))
     _write_csv(directory / USAGE, USAGE_COLUMNS, _usage_rows(figures["usage"]))

@@ -31,7 +31,7 @@ class _ProcessSamples:
     cpu_percent: list[float] = field(default_factory=list)
     resident_bytes: list[int] = field(default_factory=list)
 
-    def thin(self) -> None:
+    def drop_alternate_samples(self) -> None:
         for samples in (self.at_us, self.cpu_percent, self.resident_bytes):
             del samples[::2]
 
@@ -43,44 +43,44 @@ class UsageSampler:
     """
 
     def __init__(self, pids: Callable[[], Mapping[str, int]], every_s: float = EVERY_S) -> None:
-        self._pids = pids
-        self._every_s = every_s
-        self._series: dict[str, _ProcessSamples] = {}
-        self._stopping = Event()
-        self._thread = Thread(target=self._run, name="usage-sampler", daemon=True)
+        self._get_pids = pids
+        self._interval_s = every_s
+        self._samples_by_process: dict[str, _ProcessSamples] = {}
+        self._stop_event = Event()
+        self._thread = Thread(target=self._sample_until_stopped, name="usage-sampler", daemon=True)
         self._thread.start()
 
     def stop(self) -> list[ResourceUsage]:
         """Stop sampling and return the samples, sorted by process name."""
-        self._stopping.set()
+        self._stop_event.set()
         self._thread.join()
         return [
             ResourceUsage(name, series.at_us, series.cpu_percent, series.resident_bytes)
-            for name, series in sorted(self._series.items())
+            for name, series in sorted(self._samples_by_process.items())
         ]
 
-    def _run(self) -> None:
-        while not self._stopping.wait(self._every_s):
-            self._sample()
-            if any(len(series.at_us) > SAMPLES_MAX for series in self._series.values()):
-                for series in self._series.values():
-                    series.thin()
-                self._every_s *= 2
+    def _sample_until_stopped(self) -> None:
+        while not self._stop_event.wait(self._interval_s):
+            self._sample_processes()
+            if any(len(series.at_us) > SAMPLES_MAX for series in self._samples_by_process.values()):
+                for series in self._samples_by_process.values():
+                    series.drop_alternate_samples()
+                self._interval_s *= 2
 
-    def _sample(self) -> None:
+    def _sample_processes(self) -> None:
         at_us = read_clock().boot_us
-        for name, pid in dict(self._pids()).items():
+        for name, pid in dict(self._get_pids()).items():
             used = _read_usage(pid)
             if used is None:
                 continue
-            self._record(name, pid, at_us, *used)
-            children = [usage for child in children_of(pid) if (usage := _read_usage(child)) is not None]
+            self._record_sample(name, pid, at_us, *used)
+            children = [usage for child in child_pids(pid) if (usage := _read_usage(child)) is not None]
             if children:
                 ticks, resident = (sum(column) for column in zip(*children, strict=True))
-                self._record(f"{name} workers", pid, at_us, ticks, resident)
+                self._record_sample(f"{name} workers", pid, at_us, ticks, resident)
 
-    def _record(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:
-        series = self._series.setdefault(name, _ProcessSamples())
+    def _record_sample(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:
+        series = self._samples_by_process.setdefault(name, _ProcessSamples())
         if series.pid == pid:
             seconds = (at_us - series.seen_us) / 1e6
             share = max(ticks - series.ticks, 0) / _TICKS_A_SECOND / seconds
@@ -90,7 +90,7 @@ class UsageSampler:
         series.pid, series.ticks, series.seen_us = pid, ticks, at_us
 
 
-def processor_s(pid: int) -> float:
+def cpu_time_s(pid: int) -> float:
     """Return the CPU time that a process has used, in seconds at clock-tick resolution, or 0 if it has exited."""
     usage = _read_usage(pid)
     return 0.0 if usage is None else usage[0] / _TICKS_A_SECOND
@@ -107,7 +107,7 @@ def _read_usage(pid: int) -> tuple[int, int] | None:
     return int(fields[_UTIME]) + int(fields[_STIME]), int(fields[_RSS]) * _PAGE_BYTES
 
 
-def children_of(pid: int) -> list[int]:
+def child_pids(pid: int) -> list[int]:
     """Return the ids of the current child processes of all of a process's threads."""
     try:
         threads = list(Path(f"/proc/{pid}/task").iterdir())

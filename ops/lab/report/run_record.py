@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from es.durable_files import attach_path_to_errors
-from ops.config.directory import write_whole
+from ops.config.directory import write_file_atomically
 from projections.rooms.history.latency import FinalReply
 
 RUN_FILE: Final = "run.json"
@@ -122,7 +122,9 @@ class InvalidRunFile(ValueError):
 
 def write_run(directory: Path, run: RunRecord, replies: Iterable[FinalReply]) -> None:
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
-    write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
+    write_file_atomically(
+        directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n"
+    )
     path = directory / PROGRAMS_FILE
     with attach_path_to_errors(path), path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file, lineterminator="\n")
@@ -153,7 +155,7 @@ def read_run(directory: Path) -> RunRecord | None:
         raise InvalidRunFile(f"{path} is not a valid run file: {error}") from None
 
 
-def read_told(directory: Path) -> list[FinalReply]:
+def read_saved_replies(directory: Path) -> list[FinalReply]:
     """Load the results that a run's programs received, if they were saved. May raise `InvalidRunFile` or `OSError`."""
     path = directory / PROGRAMS_FILE
     if not path.exists():

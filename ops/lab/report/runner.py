@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 
 from nodes.config.cluster import BOTH, ClusterConfig
 from ops.cluster.launcher import running_cluster
-from ops.cluster.status_polling import observe, unreadiness
-from ops.config.directory import prepare
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.config.directory import prepare_cluster
 from ops.lab.report import acceptance_runner, workloads
-from ops.lab.report.load_driver import LoadDriver, opened_stage
+from ops.lab.report.load_driver import LoadDriver, open_load_driver
 from ops.lab.report.resource_usage import UsageSampler
 from ops.lab.report.run_record import (
     CLUSTER,
@@ -28,8 +28,8 @@ from ops.lab.report.run_record import (
     RunRecord,
     write_run,
 )
-from ops.lab.report.unknown_key_check import cp11
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.report.unknown_key_check import check_unknown_key_rejected
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.history.latency import DEFINITE
 
 FACULTIES = 2 * workloads.FACULTIES
@@ -44,29 +44,31 @@ class RunOptions(NamedTuple):
     cases: bool = False
 
 
-def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
+def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
     """Execute `plan` on a new cluster under `directory` and save the results there.
 
     May raise `CommandExit` or `OSError`.
     """
     started_at, began_s = datetime.now(UTC), time.monotonic()
-    config = prepare(
+    config = prepare_cluster(
         directory / CLUSTER,
-        base_port=free_base_port(),
+        base_port=find_free_base_port(),
         faculties=FACULTIES,
         pattern=BOTH,
         one_round_trip=False,
         overrides={},
     )
-    with running_cluster(directory / CLUSTER, config) as cluster, opened_stage(cluster) as stage:
+    with running_cluster(directory / CLUSTER, config) as cluster, open_load_driver(cluster) as stage:
         say(f"a cluster of {len(config.servers)} servers and {FACULTIES} faculties is ready")
         sampler = UsageSampler(cluster.supervisor.pids)
         try:
-            measured = _measure(stage, plan, directory, say)
+            measured = _run_measurements(stage, plan, directory, say)
         finally:
             usage = sampler.stop()
     if plan.cases:
-        measured.cases.append(acceptance_runner.cp6([server.data for server in config.servers], stage.told))
+        measured.cases.append(
+            acceptance_runner.check_results_in_every_log([server.data for server in config.servers], stage.told)
+        )
         measured.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
     write_run(
         directory,
@@ -80,7 +82,7 @@ def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
                 "kernel": platform.release(),
                 "python": platform.python_version(),
             },
-            settings=_settings(config),
+            settings=_reported_settings(config),
             rounds=measured.rounds,
             strike=measured.strike,
             steps=measured.steps,
@@ -98,29 +100,35 @@ class _Measurements(NamedTuple):
     cases: list[AcceptanceResult]
 
 
-def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable[[str], None]) -> _Measurements:
+def _run_measurements(
+    stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable[[str], None]
+) -> _Measurements:
     workloads.warm_up(stage)
-    columns = workloads.loads(mirrored=plan.mirrored)
+    columns = workloads.latency_workloads(mirrored=plan.mirrored)
     rounds = []
-    for item in workloads.rounds(stage, columns, plan.repeat):
+    for item in workloads.run_workload_rounds(stage, columns, plan.repeat):
         rounds.append(item)
         say(f"{item.term}: {(item.ended_us - item.began_us) / 1e6:.2f} s")
-    primary_kill = workloads.strike(stage) if plan.failover or plan.cases else None
+    primary_kill = workloads.kill_primary_under_load(stage) if plan.failover or plan.cases else None
     if primary_kill is not None and primary_kill.first_reply_ms is not None:
         say(f"server {primary_kill.server} killed; next result after {primary_kill.first_reply_ms:.0f} ms")
     if not plan.cases:
         return _Measurements(rounds, primary_kill, [], [])
-    steps = list(workloads.stress(stage))
-    case_results = [_cp7(stage, rounds), _cp8(stage, primary_kill), _cp9(stage, steps)]
-    cp10 = partial(acceptance_runner.cp10, directory=directory / CLUSTER)
+    steps = list(workloads.run_stress_test(stage))
+    case_results = [
+        _check_latency_table_complete(stage, rounds),
+        _check_recovery_time(stage, primary_kill),
+        _check_stress_test(stage, steps),
+    ]
+    cp10 = partial(acceptance_runner.check_lost_reply, directory=directory / CLUSTER)
     checks: list[Callable[[LoadDriver], AcceptanceResult]] = [
-        acceptance_runner.cp1,
-        acceptance_runner.cp2,
-        acceptance_runner.cp3,
-        acceptance_runner.cp4,
-        acceptance_runner.cp5,
+        acceptance_runner.check_basic_allocation,
+        acceptance_runner.check_concurrent_requests,
+        acceptance_runner.check_all_labs_allocatable,
+        acceptance_runner.check_lab_exhaustion,
+        acceptance_runner.check_primary_failover,
         cp10,
-        cp11,
+        check_unknown_key_rejected,
     ]
     for case in checks:
         case_results.append(case(stage))
@@ -128,7 +136,7 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
     return _Measurements(rounds, primary_kill, steps, case_results)
 
 
-def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
+def _check_latency_table_complete(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
     """Check that the latency table is complete: every request of every workload got a final result."""
     answered = Counter(item.term for item in stage.told if item.status in DEFINITE)
     requests = sum(answered[item.term] for item in rounds)
@@ -139,7 +147,7 @@ def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 
 
-def _cp8(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResult:
+def _check_recovery_time(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResult:
     assert primary_kill is not None, "a run with acceptance cases must include the failover"
     results = [item for item in stage.told if item.term in primary_kill.terms]
     satisfied = sum(item.status == "ACCEPTED" for item in results)
@@ -149,12 +157,14 @@ def _cp8(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResul
                  "requests": len(results)})  # fmt: skip
 
 
-def _cp9(stage: LoadDriver, steps: list[ConcurrencyStep]) -> AcceptanceResult:
-    alive = not stage.cluster.supervisor.turn() and unreadiness(observe(stage.config)) is None
-    return acceptance_runner.cp9(steps, stage.told, alive=alive)
+def _check_stress_test(stage: LoadDriver, steps: list[ConcurrencyStep]) -> AcceptanceResult:
+    alive = (
+        not stage.cluster.supervisor.poll_exited() and why_cluster_not_ready(fetch_cluster_status(stage.config)) is None
+    )
+    return acceptance_runner.check_stress_test(steps, stage.told, alive=alive)
 
 
-def _settings(config: ClusterConfig) -> dict[str, Any]:
+def _reported_settings(config: ClusterConfig) -> dict[str, Any]:
     return {
         "faculties": len(config.faculties),
         "security": config.security,

@@ -20,18 +20,18 @@ class LatencySummary(NamedTuple):
     p99_ms: float
 
 
-def nearest_rank(sorted_durations: Sequence[int], percent: int) -> int:
+def nearest_rank_percentile(sorted_durations: Sequence[int], percent: int) -> int:
     """Return the smallest value in the sorted list that at least `percent` percent of the values do not exceed."""
     assert sorted_durations, "cannot compute a percentile of an empty list"
     return sorted_durations[-(-percent * len(sorted_durations) // 100) - 1]
 
 
-def summarise(durations_us: Iterable[int | None]) -> LatencySummary | None:
+def summarize_durations(durations_us: Iterable[int | None]) -> LatencySummary | None:
     """Summarize the durations, ignoring None values. Return None if there are no measurements."""
     sorted_durations = sorted(duration_us for duration_us in durations_us if duration_us is not None)
     if not sorted_durations:
         return None
-    percentiles = (_ms(nearest_rank(sorted_durations, percent)) for percent in PERCENTS)
+    percentiles = (_ms(nearest_rank_percentile(sorted_durations, percent)) for percent in PERCENTS)
     return LatencySummary(
         len(sorted_durations),
         round(sum(sorted_durations) / len(sorted_durations) / 1_000, 3),

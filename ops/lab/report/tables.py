@@ -24,63 +24,63 @@ class ReportTable(NamedTuple):
     labels: Sequence[str]
 
 
-def load_name(load: Plain) -> str:
+def workload_name(load: Plain) -> str:
     """Return a workload's short name, such as `async 7+2` (messaging pattern, classrooms + labs)."""
     rooms = f" {load['classrooms']}+{load['labs']}" if load["classrooms"] is not None else ""
     return f"{load['pattern']}{rooms}"
 
 
-def load_title(load: Plain, words: Words) -> str:
+def workload_title(load: Plain, words: Words) -> str:
     """Return a workload's column title in the latency table."""
     request_text = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
     return f"{words[load['pattern']]}: {request_text}"
 
 
-def table3(figures: Plain, words: Words) -> ReportTable:
+def build_latency_table(figures: Plain, words: Words) -> ReportTable:
     """Build the latency table (Table 3 of the report): the standard rows in a fixed order, then additional ones."""
     loads = figures["loads"]
     rows = [
-        [words["server_mean"], *(_figure(load["server"], "mean_ms") for load in loads)],
-        [words["server_range"], *(_range(load["server"]) for load in loads)],
-        [words["program_mean"], *(_figure(load["program"], "mean_ms") for load in loads)],
-        [words["satisfied"], *(_by_program(figures, load, "satisfied", words) for load in loads)],
-        [words["unsatisfied"], *(_by_program(figures, load, "unsatisfied", words) for load in loads)],
-        [words["program_range"], *(_range(load["program"]) for load in loads)],
+        [words["server_mean"], *(_format_statistic(load["server"], "mean_ms") for load in loads)],
+        [words["server_range"], *(_format_min_max(load["server"]) for load in loads)],
+        [words["program_mean"], *(_format_statistic(load["program"], "mean_ms") for load in loads)],
+        [words["satisfied"], *(_format_program_counts(figures, load, "satisfied", words) for load in loads)],
+        [words["unsatisfied"], *(_format_program_counts(figures, load, "unsatisfied", words) for load in loads)],
+        [words["program_range"], *(_format_min_max(load["program"]) for load in loads)],
         [words["outcomes"], *(" / ".join(str(load[outcome]) for outcome in OUTCOMES) for load in loads)],
-        [words["per_second"], *(tenths(load["per_second"]) for load in loads)],
+        [words["per_second"], *(format_one_decimal(load["per_second"]) for load in loads)],
     ]  # fmt: skip
-    columns = [words["measure"], *(load_title(load, words) for load in loads)]
-    return ReportTable(columns, rows, [words["measure"], *map(load_name, loads)])
+    columns = [words["measure"], *(workload_title(load, words) for load in loads)]
+    return ReportTable(columns, rows, [words["measure"], *map(workload_name, loads)])
 
 
-def programs(figures: Plain, words: Words) -> ReportTable:
+def build_program_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of each program's satisfied and unsatisfied requests, by workload."""
     loads = figures["loads"]
     rows = []
     for program in figures["programs"]:
-        counts = {_key(load): f"{load['satisfied']} + {load['unsatisfied']}" for load in program["loads"]}
+        counts = {_workload_key(load): f"{load['satisfied']} + {load['unsatisfied']}" for load in program["loads"]}
         faculty = f"{program['faculty_id']} {program['faculty']}"
-        rows.append([program["program"], faculty, *(counts.get(_key(load), NOTHING) for load in loads)])
-    return _table([words["program"], words["faculty"], *map(load_name, loads)], rows)
+        rows.append([program["program"], faculty, *(counts.get(_workload_key(load), NOTHING) for load in loads)])
+    return _build_table([words["program"], words["faculty"], *map(workload_name, loads)], rows)
 
 
-def legs(figures: Plain, words: Words) -> ReportTable:
+def build_protocol_step_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of latency statistics for each protocol step of each workload."""
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
     rows = [
         [
-            load_name(leg), names[leg["measured_by"]],
+            workload_name(leg), names[leg["measured_by"]],
             words["leg_program"] if leg["leg"] == "program" else words[leg["leg"]],
             str(leg["measured"]),
-            *(shown(leg[f"{name}_ms"]) for name in ("mean", "min", "p50", "p95", "p99", "max")),
+            *(format_figure(leg[f"{name}_ms"]) for name in ("mean", "min", "p50", "p95", "p99", "max")),
         ]
         for leg in figures["legs"]
     ]  # fmt: skip
     headings = ("load", "measured_by", "leg", "count", "mean", "min", "p50", "p95", "p99", "max")
-    return _table([words[head] for head in headings], rows)
+    return _build_table([words[head] for head in headings], rows)
 
 
-def recoveries(figures: Plain, words: Words) -> ReportTable:
+def build_failover_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of failovers and their phase durations. The kill's row has the delay that programs saw."""
     primary_kill = figures["strike"]
     after_kill = [
@@ -90,47 +90,52 @@ def recoveries(figures: Plain, words: Words) -> ReportTable:
     for recovery in figures["recoveries"]:
         first_reply_ms = primary_kill["first_reply_ms"] if recovery in after_kill[:1] else None
         phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], first_reply_ms)
-        rows.append([str(recovery["epoch"]), recovery["primary"], *map(shown, phases)])
-    return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)
+        rows.append([str(recovery["epoch"]), recovery["primary"], *map(format_figure, phases)])
+    return _build_table(
+        [words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows
+    )
 
 
-def steps(figures: Plain, words: Words) -> ReportTable:
+def build_stress_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of stress test results by concurrency level."""
     rows = [
         [str(step[name]) for name in ("in_flight", "requests", "answered", "refused")]
-        + [tenths(step["per_second"]), *(_figure(step["program"], f"{key}_ms") for key in ("p50", "p95", "p99", "max"))]
+        + [
+            format_one_decimal(step["per_second"]),
+            *(_format_statistic(step["program"], f"{key}_ms") for key in ("p50", "p95", "p99", "max")),
+        ]
         for step in figures["steps"]
     ]
     names = ("in_flight", "requests", "answered", "refused", "per_second", "p50", "p95", "p99", "max")
-    return _table([words[name] for name in names], rows)
+    return _build_table([words[name] for name in names], rows)
 
 
-def usage(figures: Plain, words: Words) -> ReportTable:
+def build_resource_usage_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of CPU and memory usage by process."""
     names = ("cpu_mean_percent", "cpu_max_percent", "resident_max_mb")
-    rows = [[key["process"], *(tenths(key[name]) for name in names)] for key in figures["usage"]]
-    return _table([words[key] for key in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
+    rows = [[key["process"], *(format_one_decimal(key[name]) for name in names)] for key in figures["usage"]]
+    return _build_table([words[key] for key in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
 
 
-def cases(figures: Plain, words: Words) -> ReportTable:
+def build_acceptance_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of expected and observed results for the acceptance tests."""
     verdicts = {True: words["met"], False: words["not_met"], None: words["not_measured"]}
     rows = [
-        [case["name"], words[f"expected_{case['name']}"], _observed(case, words),
+        [case["name"], words[f"expected_{case['name']}"], _describe_observed_result(case, words),
          verdicts[case["is_met"]]]
         for case in figures["cases"]
     ]  # fmt: skip
-    return _table([words[key] for key in ("case", "expected", "observed", "verdict")], rows)
+    return _build_table([words[key] for key in ("case", "expected", "observed", "verdict")], rows)
 
 
-def _observed(case: Plain, words: Words) -> str:
+def _describe_observed_result(case: Plain, words: Words) -> str:
     answers = {True: words["yes"], False: words["no"], None: NOTHING}
     values = {name: answers[value] if value is None or value is True or value is False else value
             for name, value in case["told"].items()}  # fmt: skip
     return words[case["sentence"]].format(**values)
 
 
-def conclusions(figures: Plain, words: Words) -> list[str]:
+def conclusion_sentences(figures: Plain, words: Words) -> list[str]:
     """Return the sentences of the report's conclusion."""
     loads, sentences = figures["loads"], []
     if loads:
@@ -143,17 +148,17 @@ def conclusions(figures: Plain, words: Words) -> list[str]:
             [load[measured_by]["mean_ms"] for load in timed] for measured_by in ("server", "program")
         )
         sentences.append(words["conclude_times"].format(
-            least=shown(min(servers)), most=shown(max(servers)),
-            program_least=shown(min(program_means)), program_most=shown(max(program_means)),
+            least=format_figure(min(servers)), most=format_figure(max(servers)),
+            program_least=format_figure(min(program_means)), program_most=format_figure(max(program_means)),
         ))  # fmt: skip
     if figures["strike"] and figures["strike"]["first_reply_ms"] is not None:
         sentences.append(words["conclude_recovery"].format(ms=round(figures["strike"]["first_reply_ms"])))
     if figures["steps"]:
         sentences.append(words["conclude_stress"].format(**figures["steps"][-1]))
-    return sentences + _case_conclusions(figures["cases"], words)
+    return sentences + _acceptance_conclusions(figures["cases"], words)
 
 
-def _case_conclusions(results: Sequence[Plain], words: Words) -> list[str]:
+def _acceptance_conclusions(results: Sequence[Plain], words: Words) -> list[str]:
     if not results:
         return []
     names = {
@@ -167,7 +172,7 @@ def _case_conclusions(results: Sequence[Plain], words: Words) -> list[str]:
     return sentences
 
 
-def shown(figure: float | None) -> str:
+def format_figure(figure: float | None) -> str:
     """Format a number with up to two decimals, using fewer as it gets larger."""
     if figure is None:
         return NOTHING
@@ -176,30 +181,35 @@ def shown(figure: float | None) -> str:
     return f"{figure:.1f}" if figure >= 100 else f"{figure:.2f}"
 
 
-def tenths(figure: float | None) -> str:
+def format_one_decimal(figure: float | None) -> str:
     """Format a number with one decimal."""
     return NOTHING if figure is None else f"{figure:.1f}"
 
 
-def _table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> ReportTable:
+def _build_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> ReportTable:
     return ReportTable(columns, rows, columns)
 
 
-def _key(load: Plain) -> tuple[Any, ...]:
+def _workload_key(load: Plain) -> tuple[Any, ...]:
     return load["pattern"], load["classrooms"], load["labs"]
 
 
-def _figure(summary: Plain | None, name: str) -> str:
-    return NOTHING if summary is None else shown(summary[name])
+def _format_statistic(summary: Plain | None, name: str) -> str:
+    return NOTHING if summary is None else format_figure(summary[name])
 
 
-def _range(summary: Plain | None) -> str:
-    return NOTHING if summary is None else f"{shown(summary['min_ms'])} … {shown(summary['max_ms'])}"
+def _format_min_max(summary: Plain | None) -> str:
+    return NOTHING if summary is None else f"{format_figure(summary['min_ms'])} … {format_figure(summary['max_ms'])}"
 
 
-def _by_program(figures: Plain, load: Plain, outcome: str, words: Words) -> str:
+def _format_program_counts(figures: Plain, load: Plain, outcome: str, words: Words) -> str:
     """Format the request counts of a workload's programs as a range (one number if all are equal) and a total."""
-    counts = [row[outcome] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
+    counts = [
+        row[outcome]
+        for program in figures["programs"]
+        for row in program["loads"]
+        if _workload_key(row) == _workload_key(load)
+    ]
     if not counts:
         return NOTHING
     least, maximum = min(counts), max(counts)

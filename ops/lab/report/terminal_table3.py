@@ -13,12 +13,12 @@ LABEL_WIDTH_MIN: Final = 24
 GAP: Final = "  "
 
 
-def table3_lines(table: ReportTable, width: int) -> list[str]:
+def format_latency_table(table: ReportTable, width: int) -> list[str]:
     """Return the table's lines. If the workloads do not fit side by side, they are split over several tables."""
     labels = [table.labels[0], *(row[0] for row in table.rows)]
     columns = []
     for index in range(1, len(table.labels)):
-        columns.append([_cell_lines(row[index]) for row in (table.labels, *table.rows)])
+        columns.append([_split_cell_into_lines(row[index]) for row in (table.labels, *table.rows)])
     column_width = max(len(line) for column in columns for cell in column for line in cell)
     per_table = len(columns)
     while per_table > 1 and per_table * (column_width + len(GAP)) > width - LABEL_WIDTH_MIN:
@@ -29,19 +29,19 @@ def table3_lines(table: ReportTable, width: int) -> list[str]:
     lines = []
     for first in range(0, len(columns), per_table):
         rows = zip(labels, *columns[first : first + per_table], strict=True)
-        heading, *body = (_row_lines(label, cells, label_width, column_width) for label, *cells in rows)
+        heading, *body = (_format_row_lines(label, cells, label_width, column_width) for label, *cells in rows)
         lines += ["", *heading, "─" * len(heading[0])]
         for row in body:
             lines += row
     return lines
 
 
-def _cell_lines(cell: str) -> list[str]:
+def _split_cell_into_lines(cell: str) -> list[str]:
     """Make a cell narrow: put a total in parentheses on its own line, and remove the spaces around slashes."""
     return cell.replace(" / ", "/").replace(" (", "\n(").splitlines()
 
 
-def _row_lines(label: str, cells: Sequence[Sequence[str]], label_width: int, column_width: int) -> list[str]:
+def _format_row_lines(label: str, cells: Sequence[Sequence[str]], label_width: int, column_width: int) -> list[str]:
     label_lines = textwrap.wrap(label, label_width, subsequent_indent="  ")
     lines = []
     for text, *figures in zip_longest(label_lines, *cells, fillvalue=""):

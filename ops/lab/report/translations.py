@@ -12,7 +12,7 @@ LANGUAGES: Final = ("en", "es")
 
 
 @cache
-def words_of(language: str) -> Mapping[str, str]:
+def load_report_translations(language: str) -> Mapping[str, str]:
     """Return the message catalog for one of `LANGUAGES`."""
     text = resources.files("ops").joinpath(f"data/report.{language}.toml").read_text(encoding="utf-8")
     return tomllib.loads(text)

@@ -7,7 +7,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Final
 
 from nodes.config.cluster import http_address
-from nodes.rooms.clients.key_rejection_check import knock
+from nodes.rooms.clients.key_rejection_check import probe_with_unknown_key
 from nodes.transport.rejection_log import UNKNOWN_KEY
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.report.run_record import AcceptanceResult
@@ -18,24 +18,24 @@ POLL_S: Final = 0.05
 COUNTER: Final = "rsm_auth_refused_total"
 
 
-def cp11(stage: LoadDriver) -> AcceptanceResult:
+def check_unknown_key_rejected(stage: LoadDriver) -> AcceptanceResult:
     """Check that every kind of listening socket rejects a client with an unknown key."""
     if stage.config.security == "none":
         return AcceptanceResult("CP11", None, "unencrypted")
-    faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
+    faculty, server = stage.config.faculties[0], stage.config.server(stage.primary_status()["name"])
     http_addresses = (faculty.http, server.http, stage.config.witness.http)
-    refusals_before = {http_address: refusals(http_address) for http_address in http_addresses}
-    attempts = knock(stage.config, server, faculty, stage.sockets)
+    refusals_before = {http_address: fetch_rejection_counts(http_address) for http_address in http_addresses}
+    attempts = probe_with_unknown_key(stage.config, server, faculty, stage.sockets)
 
-    def counted() -> list[int]:
-        refusals_after = {http_address: refusals(http_address) for http_address in http_addresses}
+    def count_new_rejections() -> list[int]:
+        refusals_after = {http_address: fetch_rejection_counts(http_address) for http_address in http_addresses}
         return [
             refusals_after[attempt.http].get(attempt.door, 0) - refusals_before[attempt.http].get(attempt.door, 0)
             for attempt in attempts
         ]
 
     deadline_s = time.monotonic() + COUNTED_WITHIN_S
-    while not all(counts := counted()) and time.monotonic() < deadline_s:
+    while not all(counts := count_new_rejections()) and time.monotonic() < deadline_s:
         time.sleep(POLL_S)
     answers = sum(attempt.is_answered for attempt in attempts)
     refused_count = sum(count > 0 for count in counts)
@@ -47,7 +47,7 @@ def cp11(stage: LoadDriver) -> AcceptanceResult:
     )
 
 
-def refusals(http: str) -> dict[str, int]:
+def fetch_rejection_counts(http: str) -> dict[str, int]:
     """Return how often each socket of a process rejected an unknown key, or {} if the process does not respond."""
     connection = HTTPConnection(*http_address(http), timeout=METRICS_TIMEOUT_S)
     try:

@@ -17,7 +17,7 @@ FACULTIES: Final = "faculties"
 """The name of the group of all faculties. Other groups are named after their process."""
 
 
-def over_time(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list[tuple[float, float | None]]]:
+def usage_time_series(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list[tuple[float, float | None]]]:
     """Return a time series of the `values` samples for each process group.
 
     Each point is the seconds since the first sample and the sum of the group's per-process means in that bin. The sum
@@ -27,11 +27,11 @@ def over_time(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list
     if not sampled:
         return {}
     began_us = min(record["began_us"] for record in sampled)
-    bin_s = _bin_s([_at_s(record, began_us) for record in sampled])
+    bin_s = _bin_width_s([_sample_times_s(record, began_us) for record in sampled])
     bins: dict[str, dict[int, dict[str, list[float]]]] = {}
     for record in sampled:
-        group = bins.setdefault(_group(record["process"]), {})
-        for at_s, value in zip(_at_s(record, began_us), record[values], strict=True):
+        group = bins.setdefault(_process_group_name(record["process"]), {})
+        for at_s, value in zip(_sample_times_s(record, began_us), record[values], strict=True):
             group.setdefault(int(at_s / bin_s), {}).setdefault(record["process"], []).append(value)
     return {
         name: [
@@ -42,7 +42,7 @@ def over_time(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list
     }
 
 
-def _bin_s(sampled_at_s: Sequence[Sequence[float]]) -> float:
+def _bin_width_s(sampled_at_s: Sequence[Sequence[float]]) -> float:
     intervals_s = [later - earlier for at_s in sampled_at_s for earlier, later in pairwise(at_s)]
     least_s = SAMPLES_A_BIN * median(intervals_s) if intervals_s else 0.0
     return max(max(at_s[-1] for at_s in sampled_at_s) / BINS, least_s) or 1.0
@@ -52,10 +52,10 @@ def _sum_of_means(parts: Mapping[str, Sequence[float]]) -> float:
     return round(sum(sum(values) / len(values) for values in parts.values()), 1)
 
 
-def _at_s(record: Mapping[str, Any], began_us: int) -> list[float]:
+def _sample_times_s(record: Mapping[str, Any], began_us: int) -> list[float]:
     return [(record["began_us"] - began_us) / 1e6 + at_ms / 1_000 for at_ms in record["at_ms"]]
 
 
-def _group(process: str) -> str:
+def _process_group_name(process: str) -> str:
     name = process.removesuffix(" workers")
     return FACULTIES if name.startswith("faculty-") else name

@@ -14,7 +14,7 @@ from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.operator_client import ProposalReply, ServerReply, ask_servers
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.curve import security_of
-from ops.lab.consistency_check import until
+from ops.lab.consistency_check import poll_until
 from ops.lab.report import acceptance_runner, unknown_key_check
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.scenarios.timeline import Timeline
@@ -33,7 +33,7 @@ class Outcome(NamedTuple):
     values: Mapping[str, Any]
 
 
-def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
+def run_expiry_scenario(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     """Hold every classroom and never answer the proposal. Another program asks before and after the deadline."""
     config, faculty = driver.config, driver.config.faculties[0]
     program = next(iter(faculty.programs.values()))
@@ -50,7 +50,7 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
         labs=0,
     )
 
-    timeline.record("reserve", faculty=faculty.id, classrooms=classrooms)
+    timeline.record_action("reserve", faculty=faculty.id, classrooms=classrooms)
     _send_as_faculty(driver, timeline, request)
     during = _request_rooms(driver)
     timeline.flush()
@@ -60,8 +60,8 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
         timeline.flush()
         return timeline.count("Expired") > 0
 
-    until(has_expired, config.timing.ack_timeout_ms / 1_000 + EXPIRY_SEEN_WITHIN_S)
-    timeline.record("late_answer")
+    poll_until(has_expired, config.timing.ack_timeout_ms / 1_000 + EXPIRY_SEEN_WITHIN_S)
+    timeline.record_action("late_answer")
     late_reply = _send_as_faculty(driver, timeline, Answer(request.transaction_id, faculty.id, accept=True))
     status_after = _request_rooms(driver)
     timeline.flush()
@@ -71,25 +71,25 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     return Outcome(is_met, "expiry", {"during": during, "times": times, "late": late_reply, "after": status_after})
 
 
-def cp5(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
-    result = acceptance_runner.cp5(driver, timeline.record)
+def run_failover_scenario(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
+    result = acceptance_runner.check_primary_failover(driver, timeline.record_action)
     timeline.flush()
     return Outcome(bool(result.is_met), "cp5", result.told)
 
 
-def cp10(driver: LoadDriver, timeline: Timeline, directory: Path) -> Outcome:
-    result = acceptance_runner.cp10(driver, directory, timeline.record)
+def run_lost_reply_scenario(driver: LoadDriver, timeline: Timeline, directory: Path) -> Outcome:
+    result = acceptance_runner.check_lost_reply(driver, directory, timeline.record_action)
     timeline.flush()
     return Outcome(bool(result.is_met), "cp10", result.told)
 
 
-def cp11(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
+def run_unknown_key_scenario(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     """Probe the ports with an unknown key, then show that an allowed key still works."""
-    timeline.record("unknown_key")
-    result = unknown_key_check.cp11(driver)
+    timeline.record_action("unknown_key")
+    result = unknown_key_check.check_unknown_key_rejected(driver)
     if result.is_met is None:
         return Outcome(False, "unencrypted", {})
-    timeline.record("allowed_key")
+    timeline.record_action("allowed_key")
     allowed = _request_rooms(driver)
     timeline.flush()
     logged_count = timeline.count("refused")
@@ -98,10 +98,10 @@ def cp11(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
 
 
 SCENARIOS: Final[Mapping[str, Callable[[LoadDriver, Timeline, Path], Outcome]]] = {
-    "expiry": expiry,
-    "cp5": cp5,
-    "cp10": cp10,
-    "cp11": cp11,
+    "expiry": run_expiry_scenario,
+    "cp5": run_failover_scenario,
+    "cp10": run_lost_reply_scenario,
+    "cp11": run_unknown_key_scenario,
 }
 
 
@@ -109,7 +109,7 @@ def _request_rooms(driver: LoadDriver) -> str:
     """Request 7 classrooms and 2 labs for a program of the last faculty, and return the status of the result."""
     faculty = driver.config.faculties[-1]
     program = next(iter(faculty.programs.values()))
-    [reply] = driver.ask([RequestToSend(faculty, ProgramRequest(program, 7, 2))], 1)
+    [reply] = driver.send_requests([RequestToSend(faculty, ProgramRequest(program, 7, 2))], 1)
     return reply.status
 
 
@@ -123,8 +123,8 @@ def _send_as_faculty(driver: LoadDriver, timeline: Timeline, message: Reserve | 
     servers = {server.name: server.requests for server in config.servers}
     reply = ask_servers(servers, message, REPLY_WITHIN_US, context=driver.sockets, security=security)
     if isinstance(reply, ProposalReply):
-        timeline.record("proposal", classrooms=len(reply.proposal.classrooms))
+        timeline.record_action("proposal", classrooms=len(reply.proposal.classrooms))
     elif isinstance(reply, ServerReply) and isinstance(reply.answer, Res):
-        timeline.record("reply", status=reply.answer.status, code=reply.answer.code or "-")
+        timeline.record_action("reply", status=reply.answer.status, code=reply.answer.code or "-")
         return reply.answer.status
     return UNKNOWN

@@ -15,16 +15,16 @@ from typing import Any, Final, NamedTuple
 from nodes.process.loop import read_clock
 from nodes.transport.rejection_log import UNKNOWN_KEY
 from ops.config.directory import log_directory
-from ops.lab.consistency_check import at_rest, until
+from ops.lab.consistency_check import are_servers_converged, poll_until
 from ops.lab.report.load_driver import LoadDriver
-from ops.log.reader import committed, opened
+from ops.log.reader import committed_batches, open_log_readonly
 from projections.rooms.history.export import EventExporter
 
 SETTLED_WITHIN_S: Final = 10.0
 
 
 @cache
-def texts_in(language: str) -> Mapping[str, Any]:
+def load_demo_translations(language: str) -> Mapping[str, Any]:
     """Return the message catalog `data/demo.LANGUAGE.toml`."""
     return tomllib.loads(resources.files("ops").joinpath(f"data/demo.{language}.toml").read_text(encoding="utf-8"))
 
@@ -43,24 +43,24 @@ class Timeline:
 
     def __init__(self, driver: LoadDriver, directory: Path, show: Callable[[Step], None]) -> None:
         self.steps: list[Step] = []
-        self._driver = driver
+        self._load_driver = driver
         self._directory = directory
-        self._show = show
+        self._show_step = show
         self._began_us = read_clock().wall_us
-        self._actions: list[Step] = []
+        self._pending_actions: list[Step] = []
         self._recorded_steps: set[tuple[str, str, str]] = set()
         self._results_seen = 0
 
-    def record(self, name: str, **values: Any) -> None:
+    def record_action(self, name: str, **values: Any) -> None:
         """Record an action of the demo. This does no I/O, so it does not disturb the timing of a scenario."""
-        self._actions.append(Step(time.time_ns() // 1_000, "demo", name, values))
+        self._pending_actions.append(Step(time.time_ns() // 1_000, "demo", name, values))
 
     def flush(self) -> None:
         """Wait until the servers have committed the same log, then show all new steps in order of time."""
-        until(lambda: at_rest(self._driver.config), SETTLED_WITHIN_S)
-        new_steps = [*self._actions, *self._program_steps()]
-        self._actions = []
-        for step in (*self._event_steps(), *self._process_steps()):
+        poll_until(lambda: are_servers_converged(self._load_driver.config), SETTLED_WITHIN_S)
+        new_steps = [*self._pending_actions, *self._steps_from_replies()]
+        self._pending_actions = []
+        for step in (*self._steps_from_events(), *self._steps_from_process_logs()):
             # Both sources are read from the start each time, and a refused client reconnects many times.
             identity = step.actor, step.name, repr(step.values)
             if step.wall_us >= self._began_us and identity not in self._recorded_steps:
@@ -68,30 +68,30 @@ class Timeline:
                 new_steps.append(step)
         for step in sorted(new_steps, key=lambda step: step.wall_us):
             self.steps.append(step)
-            self._show(step)
+            self._show_step(step)
 
     def count(self, name: str) -> int:
         """Return how many steps with this name have been shown."""
         return sum(step.name == name for step in self.steps)
 
-    def _program_steps(self) -> Iterator[Step]:
+    def _steps_from_replies(self) -> Iterator[Step]:
         now = read_clock()
-        for reply in self._driver.told[self._results_seen :]:
+        for reply in self._load_driver.told[self._results_seen :]:
             self._results_seen += 1
             sent_us = now.wall_us - (now.boot_us - reply.began_us)
             request = {"faculty": reply.faculty_id, "classrooms": reply.classrooms, "labs": reply.labs}
             yield Step(sent_us, "program", "request", request)
             yield Step(sent_us + reply.us, "program", "result", {"status": reply.status, "ms": round(reply.us / 1_000)})
 
-    def _event_steps(self) -> Iterator[Step]:
+    def _steps_from_events(self) -> Iterator[Step]:
         exporter = EventExporter()
-        with opened(self._driver.config.servers[0].data) as log:
-            events = [event for batch in committed(log) for event in exporter.feed(batch)]
+        with open_log_readonly(self._load_driver.config.servers[0].data) as log:
+            events = [event for batch in committed_batches(log) for event in exporter.export_batch(batch)]
         for event in events:
             if description := _describe_event(event):
                 yield Step(event["ts"], f"log-{event['seq']}", *description)
 
-    def _process_steps(self) -> Iterator[Step]:
+    def _steps_from_process_logs(self) -> Iterator[Step]:
         for path in sorted(log_directory(self._directory).glob("*.log")):
             for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
                 try:

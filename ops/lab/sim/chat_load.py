@@ -70,10 +70,10 @@ class ChatLoad(RetryingClients):
         assert isinstance(answer, RegistryAnswer)
         name, number, command = waiter
         if answer.code == "OK":
-            self._record(command.request, answer)
+            self._record_reply(command.request, answer)
         self.record_answer(name, number, node)
 
-    def _record(self, request: Request, answer: RegistryAnswer) -> None:
+    def _record_reply(self, request: Request, answer: RegistryAnswer) -> None:
         if isinstance(request, CreateUser) and request.user.startswith("own-"):
             self.memberships.add((request.user, request.groups[0]))
         elif isinstance(request, BeginEpoch):

@@ -54,9 +54,9 @@ class ClientJournal:
         self.closing: set[str] = set()
         self._closed_terms: dict[str, tuple[TermResult, int | None]] = {}
         self._opened_terms: dict[str, bool] = {}
-        self._floors: dict[tuple[type[Any], Transaction], int] = {}
+        self._min_seq_by_command: dict[tuple[type[Any], Transaction], int] = {}
 
-    def asked(self, command: commands.Command) -> None:
+    def record_command(self, command: commands.Command) -> None:
         """Record a command that a client is about to send for the first time."""
         if isinstance(command, CloseTerm):
             self.closing.add(command.term)
@@ -65,8 +65,8 @@ class ClientJournal:
                 self.reserves[key].term == command.term for key in answered_transactions
             )
         elif isinstance(command, Reserve | Answer | Release):
-            transaction = _transaction(command)
-            self._floors.setdefault((type(command), transaction), self.checker.acknowledged_seq)
+            transaction = _transaction_key(command)
+            self._min_seq_by_command.setdefault((type(command), transaction), self.checker.acknowledged_seq)
             if isinstance(command, Reserve):
                 self.reserves.setdefault(transaction, command)
 
@@ -79,28 +79,30 @@ class ClientJournal:
     def check(self, command: commands.Command, answer: Any, seq: int | None) -> None:
         """Check a reply against all earlier replies."""
         if isinstance(command, CloseTerm):
-            self._check_closing(command, answer, seq)
+            self._check_term_close_reply(command, answer, seq)
             return
         if isinstance(command, OperatorCommand):
             self._check_operator_command(command, answer, seq)
             return
         assert isinstance(command, Reserve | Answer | Release)
-        transaction = _transaction(command)
+        transaction = _transaction_key(command)
         if isinstance(answer, Result) and answer.code == commands.NO_SUCH_ROOM:
-            _expect(isinstance(command, Reserve) and command.fit is not None, command, answer)
-            _expect(transaction not in self.proposals and transaction not in self.results, command, answer)
+            _assert_expected_reply(isinstance(command, Reserve) and command.fit is not None, command, answer)
+            _assert_expected_reply(
+                transaction not in self.proposals and transaction not in self.results, command, answer
+            )
         elif isinstance(answer, Result) and answer.code in FORGOTTEN:
-            _expect(self.reserves[transaction].term in self.closing, command, answer)
+            _assert_expected_reply(self.reserves[transaction].term in self.closing, command, answer)
         elif isinstance(answer, Result) and answer.code in (commands.BUSY, commands.LIMIT_REACHED):
-            _expect(isinstance(command, Reserve), command, answer)
+            _assert_expected_reply(isinstance(command, Reserve), command, answer)
         elif isinstance(command, Reserve) and command != self.reserves[transaction]:
-            _expect(isinstance(answer, Result) and answer.code == commands.CONFLICT, command, answer)
+            _assert_expected_reply(isinstance(answer, Result) and answer.code == commands.CONFLICT, command, answer)
         elif isinstance(command, Release):
-            _expect(isinstance(answer, Result) and answer.code == commands.RELEASED, command, answer)
+            _assert_expected_reply(isinstance(answer, Result) and answer.code == commands.RELEASED, command, answer)
             self._check_seq(command, transaction, seq)
-            _expect(self.released.setdefault(transaction, seq) == seq, command, answer)
+            _assert_expected_reply(self.released.setdefault(transaction, seq) == seq, command, answer)
         elif isinstance(answer, Proposal):
-            _expect(isinstance(command, Reserve), command, answer)
+            _assert_expected_reply(isinstance(command, Reserve), command, answer)
             self._check_proposal(command, transaction, answer, seq)
         else:
             self._check_result(command, transaction, answer, seq)
@@ -109,9 +111,9 @@ class ClientJournal:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
         if isinstance(answer, TermChangeResult) and seq is not None:
             first_reply = self.acts.setdefault(command.transaction_id, (answer, seq))
-            _expect((answer, seq) == first_reply, command, (answer, seq), first_reply)
+            _assert_expected_reply((answer, seq) == first_reply, command, (answer, seq), first_reply)
 
-    def _check_closing(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
+    def _check_term_close_reply(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
         """Check the reply to a command that closes a term.
 
         Every successful reply for a term must be identical. The error UNKNOWN_TERM is allowed only if no request for
@@ -120,9 +122,9 @@ class ClientJournal:
         assert isinstance(answer, TermResult)
         if answer.status == commands.ACCEPTED:
             first_reply = self._closed_terms.setdefault(command.term, (answer, seq))
-            _expect((answer, seq) == first_reply, command, (answer, seq), first_reply)
+            _assert_expected_reply((answer, seq) == first_reply, command, (answer, seq), first_reply)
         is_unknown_term = answer.code == commands.UNKNOWN_TERM and not self._opened_terms[command.term]
-        _expect(is_unknown_term or answer.status == commands.ACCEPTED, command, answer)
+        _assert_expected_reply(is_unknown_term or answer.status == commands.ACCEPTED, command, answer)
 
     def _check_proposal(self, command: Any, transaction: Transaction, proposal: Proposal, seq: int | None) -> None:
         """Check that a retried request gets the same proposal, with the same rooms and sequence number.
@@ -131,27 +133,29 @@ class ClientJournal:
         """
         self._check_seq(command, transaction, seq)
         first_reply, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
-        _expect((proposal[:4], seq) == (first_reply[:4], first_seq), command, proposal, first_reply)
+        _assert_expected_reply((proposal[:4], seq) == (first_reply[:4], first_seq), command, proposal, first_reply)
 
     def _check_result(self, command: Any, transaction: Transaction, result: Any, seq: int | None) -> None:
         """Check that retries of a transaction get the same result, and that the rooms granted are those proposed."""
-        _expect(isinstance(result, Result) and (result.status, result.code) in ENDINGS, command, result)
+        _assert_expected_reply(isinstance(result, Result) and (result.status, result.code) in ENDINGS, command, result)
         if ENDINGS[result.status, result.code] in ("Confirmed", "Rejected"):
             if self.is_accepted_in_advance(transaction):
-                _expect(result.status == commands.ACCEPTED, command, result)
+                _assert_expected_reply(result.status == commands.ACCEPTED, command, result)
                 self._check_seq(self.reserves[transaction], transaction, seq)
             elif isinstance(command, Answer):
                 self._check_seq(command, transaction, seq)
         result = result._replace(now=None)  # the original allocation is fixed, but the current one may change
         first_reply = self.results.setdefault(transaction, (result, seq))
-        _expect((result, seq) == first_reply, command, (result, seq), first_reply)
+        _assert_expected_reply((result, seq) == first_reply, command, (result, seq), first_reply)
         if result.status == commands.ACCEPTED and transaction in self.proposals:
             proposal, _ = self.proposals[transaction]
-            _expect(result[4:7] == proposal[1:4], command, result, proposal)
+            _assert_expected_reply(result[4:7] == proposal[1:4], command, result, proposal)
 
     def _check_seq(self, command: Any, transaction: Transaction, seq: int | None) -> None:
         """Check that the reply's sequence number is above all those acknowledged before the command was sent."""
-        _expect(seq is not None and seq > self._floors[type(command), transaction], command, f"seq {seq}")
+        _assert_expected_reply(
+            seq is not None and seq > self._min_seq_by_command[type(command), transaction], command, f"seq {seq}"
+        )
 
     # -- the log
 
@@ -220,11 +224,11 @@ class ClientJournal:
             previous_batch_us = batch_us
 
 
-def _transaction(command: Reserve | Answer | Release) -> Transaction:
+def _transaction_key(command: Reserve | Answer | Release) -> Transaction:
     assert command.faculty_id is not None
     return command.faculty_id, command.transaction_id
 
 
-def _expect(condition: bool, command: Any, *replies: Any) -> None:
+def _assert_expected_reply(condition: bool, command: Any, *replies: Any) -> None:
     if not condition:
         raise InvariantViolation("I5", f"{command} got an unexpected reply: {' after '.join(map(str, replies))}")

@@ -11,18 +11,18 @@ import click
 from es.testing.fault_profile import RATES
 from ops.cluster.launcher import interrupt_on_signals
 from ops.lab.sim import report
-from ops.lab.sim.mutant_search import search
+from ops.lab.sim.mutant_search import search_for_mutants
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.process_pool import open_pool
-from ops.lab.sim.progress import progress
-from ops.lab.sim.shrink import ShrinkResult, shrink, watch
+from ops.lab.sim.progress import progress_bar
+from ops.lab.sim.shrink import ShrinkResult, run_with_trace, shrink_schedule
 from ops.lab.sim.suite import (
     LOADS,
     NOTHING,
     ONE_ROUND_TRIP_LOADS,
     ScheduleFailure,
     SeededSchedule,
-    run_directed,
+    run_directed_schedules,
     run_parallel,
 )
 from ops.terminal.exit_codes import OK, REFUSED
@@ -99,7 +99,7 @@ def sim(
       aulario sim --mutant "resumed epoch" -o json
     """
     interrupt_on_signals()
-    names = _select_loads(loads, one_round_trip=one_round_trip)
+    names = _select_workloads(loads, one_round_trip=one_round_trip)
     if one_round_trip and search_mutants:
         raise click.UsageError("--one-round-trip cannot be combined with --mutants")
     seed_range = _select_seeds(seed, first, seeds)
@@ -109,14 +109,14 @@ def sim(
     if coverage and (search_mutants or trace or is_altered):
         raise click.UsageError("--coverage cannot be combined with --mutants, --trace, --without, --calm or --draw")
     if search_mutants:
-        has_failed = _search([mutant] if mutant else list(MUTANTS), names, seed_range, jobs, output)
+        has_failed = _search_mutants([mutant] if mutant else list(MUTANTS), names, seed_range, jobs, output)
     elif trace or is_altered:
         schedules = [
             SeededSchedule(load, number, without, calm, draw, one_round_trip) for number in seed_range for load in names
         ]
-        has_failed = _show(schedules, mutant, output)
+        has_failed = _trace_schedules(schedules, mutant, output)
     else:
-        has_failed = _run(
+        has_failed = _run_simulations(
             names,
             seed_range,
             mutant,
@@ -129,7 +129,7 @@ def sim(
     raise click.exceptions.Exit(REFUSED if has_failed else OK)
 
 
-def _select_loads(loads: tuple[str, ...], *, one_round_trip: bool) -> tuple[str, ...]:
+def _select_workloads(loads: tuple[str, ...], *, one_round_trip: bool) -> tuple[str, ...]:
     load_names = tuple(ONE_ROUND_TRIP_LOADS if one_round_trip else LOADS)
     if not set(loads) <= set(load_names):
         raise click.UsageError(f"--one-round-trip applies only to the workloads {', '.join(load_names)}")
@@ -145,20 +145,20 @@ def _select_seeds(seed: int | None, first: int | None, count: int | None) -> ran
     return range(seed, seed + 1)
 
 
-def _run(
+def _run_simulations(
     names: tuple[str, ...], seeds: range, mutant: str | None, jobs: int, output: str, *, directed: bool, coverage: bool,
     one_round_trip: bool,
 ) -> bool:  # fmt: skip
     started = time.monotonic()
-    failures = run_directed(mutant) if directed else []
+    failures = run_directed_schedules(mutant) if directed else []
     totals = NOTHING
     if not failures:
-        with progress("schedules", len(seeds) * len(names)) as update, open_pool(jobs) as pool:
+        with progress_bar("schedules", len(seeds) * len(names)) as update, open_pool(jobs) as pool:
             for totals in run_parallel(pool, names, seeds, mutant, one_round_trip=one_round_trip):
                 update(totals.schedules)
     seconds = time.monotonic() - started
     failure = failures[0] if failures else totals.failure
-    report.show_run(
+    report.print_run_report(
         totals, failure, _shrink_failure(failure, mutant), mutant=mutant, jobs=jobs, seconds=seconds, output=output,
         coverage=coverage,
     )  # fmt: skip
@@ -169,26 +169,26 @@ def _shrink_failure(failure: ScheduleFailure | None, mutant: str | None) -> Shri
     if failure is None or not isinstance(failure.where, SeededSchedule):
         return None  # directed schedules are already minimal
     click.echo(f"{failure}\nlooking for fewer faults that cause the same violation", err=True)
-    return shrink(failure.where, mutant)
+    return shrink_schedule(failure.where, mutant)
 
 
-def _show(schedules: list[SeededSchedule], mutant: str | None, output: str) -> bool:
+def _trace_schedules(schedules: list[SeededSchedule], mutant: str | None, output: str) -> bool:
     """Run simulations and print their traces, stopping at the first failure. Return whether one failed."""
     started = time.monotonic()
     runs, failure = 0, None
     for schedule in schedules:
-        traced_run = watch(schedule, mutant)
+        traced_run = run_with_trace(schedule, mutant)
         runs, failure = runs + 1, traced_run.failure
         click.echo("\n".join((f"{schedule}:", *traced_run.trace)), err=output == JSON)
         if failure is not None:
             break
-    report.show_traced(runs, failure, mutant, time.monotonic() - started, output)
+    report.print_traced_run_report(runs, failure, mutant, time.monotonic() - started, output)
     return failure is not None
 
 
-def _search(mutants: list[str], names: tuple[str, ...], seeds: range, jobs: int, output: str) -> bool:
+def _search_mutants(mutants: list[str], names: tuple[str, ...], seeds: range, jobs: int, output: str) -> bool:
     started = time.monotonic()
-    with progress("mutants found", len(mutants)) as update, open_pool(jobs) as pool:
-        results = search(pool, mutants, names, seeds, update)
-    report.show_mutants(results, len(seeds), time.monotonic() - started, output)
-    return any(result.survives for result in results)
+    with progress_bar("mutants found", len(mutants)) as update, open_pool(jobs) as pool:
+        results = search_for_mutants(pool, mutants, names, seeds, update)
+    report.print_mutant_report(results, len(seeds), time.monotonic() - started, output)
+    return any(result.is_undetected for result in results)

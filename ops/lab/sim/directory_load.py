@@ -35,9 +35,9 @@ class DirectoryLoad(RoomsLoad):
         super().__init__(seed)
         self.interfaces = {name: SimulatedClient(name, ADDED_FACULTY, "a") for name in (-1, -2)}
         self.outcomes: Counter[tuple[str, str]] = Counter()
-        self._scripts = {name: self._script(f"web:{-name}") for name in self.interfaces}
-        self._ids = count()
-        self._sessions: dict[str, str] = {}
+        self._scripts_by_interface = {name: self._generate_commands(f"web:{-name}") for name in self.interfaces}
+        self._request_ids = count()
+        self._sessions_by_link: dict[str, str] = {}
         """The session that each link began."""
 
     def start(self, cluster: SimulatedCluster) -> None:
@@ -58,7 +58,7 @@ class DirectoryLoad(RoomsLoad):
             return
         change = getattr(command, "change", command)
         if isinstance(change, events.LinkRedeemed) and answer.status == ACCEPTED:
-            first_session = self._sessions.setdefault(change.grant_id, change.session_hash)
+            first_session = self._sessions_by_link.setdefault(change.grant_id, change.session_hash)
             if first_session != change.session_hash:
                 raise InvariantViolation("I5", f"the link {change.grant_id} began two sessions")
         if client.number == number and client.command is not None:
@@ -69,40 +69,44 @@ class DirectoryLoad(RoomsLoad):
     def _continue_script(self, client: SimulatedClient, answer: Any) -> None:
         if not self.stopped:
             client.number += 1
-            client.command = self._scripts[client.name].send(answer)
-            self._send(client)
+            client.command = self._scripts_by_interface[client.name].send(answer)
+            self._send_attempt(client)
 
-    def _script(self, actor: str) -> Script:
-        def change(event: events.DirectoryChange) -> ChangeDirectory:
-            return ChangeDirectory(f"web-{next(self._ids)}", event, actor)
+    def _generate_commands(self, actor: str) -> Script:
+        def build_change_command(event: events.DirectoryChange) -> ChangeDirectory:
+            return ChangeDirectory(f"web-{next(self._request_ids)}", event, actor)
 
         role = faculty_actor(ADDED_FACULTY)
-        yield change(events.DirectoryActivated())
-        yield change(events.FacultiesAdded(((ADDED_FACULTY, "added faculty"),)))
+        yield build_change_command(events.DirectoryActivated())
+        yield build_change_command(events.FacultiesAdded(((ADDED_FACULTY, "added faculty"),)))
         while True:
             # An interface that starts before the latest link was redeemed creates the same link, and races for it.
-            number = len(self._sessions)
-            secret_hash, key = _hash_of(f"link {number}"), (role, f"key {number}")
+            number = len(self._sessions_by_link)
+            secret_hash, key = _hash_secret(f"link {number}"), (role, f"key {number}")
             link = Grant(grant_id_of(secret_hash), LINK, f"person {number}", secret_hash, (key,))
-            yield change(events.GrantCreated(link))
-            answer = yield change(events.LinkRedeemed(link.id, _hash_of(f"{actor} {number}"), 0))
-            yield change(events.CurrentTermChosen(self.terms[-1]))
-            import_id = f"import-{next(self._ids)}"
-            yield change(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,)))
+            yield build_change_command(events.GrantCreated(link))
+            answer = yield build_change_command(events.LinkRedeemed(link.id, _hash_secret(f"{actor} {number}"), 0))
+            yield build_change_command(events.CurrentTermChosen(self.terms[-1]))
+            import_id = f"import-{next(self._request_ids)}"
+            yield build_change_command(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,)))
             person = Attribution(link.name, LINK, link.id, import_id, role=role)
-            request = Reserve(f"web-{next(self._ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True)
+            request = Reserve(
+                f"web-{next(self._request_ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True
+            )
             request = request._replace(term=self.terms[-1], default_term=True, by_name=True, attribution=person)
             yield request
             # The same course through a faculty's process, which has an id of its own for it.
             yield request._replace(
-                transaction_id=f"web-{next(self._ids)}", program_id=number + 1, by_name=False, attribution=None
+                transaction_id=f"web-{next(self._request_ids)}", program_id=number + 1, by_name=False, attribution=None
             )
             if answer.status == ACCEPTED:
-                yield change(self.random.choice((events.GrantsRevoked((link.id,), "revoked"), events.KeyRevoked(*key))))
+                yield build_change_command(
+                    self.random.choice((events.GrantsRevoked((link.id,), "revoked"), events.KeyRevoked(*key)))
+                )
                 answer = yield request
                 if answer.code != INVALID_GRANT:
                     raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
 
 
-def _hash_of(secret: str) -> str:
+def _hash_secret(secret: str) -> str:
     return sha256(secret.encode()).hexdigest()

@@ -17,9 +17,9 @@ from es.testing.fault_profile import CALM
 from nodes.rooms import wire
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
-from nodes.transport.encoding import Encoding, whole
+from nodes.transport.encoding import Encoding, pack_single_payload
 from ops.lab.sim.faculty_journal import FacultyJournal
-from ops.lab.sim.small_rooms_config import nothing_held
+from ops.lab.sim.small_rooms_config import has_no_held_rooms
 from ops.lab.sim.virtual_connections import VirtualConnections
 from ops.lab.sim.virtual_faculty import ASYNC, LBB, VirtualFaculty
 from ops.lab.sim.virtual_servers import VirtualServers
@@ -95,7 +95,9 @@ class EndToEndLoad:
         self.cluster = cluster
         self.journal.checker = cluster.checker
         self.network = VirtualConnections(cluster)
-        self.servers = VirtualServers(cluster, self._to_peer, self._publish, self.journal.said)
+        self.servers = VirtualServers(
+            cluster, self._send_to_faculty, self._broadcast_heartbeat, self.journal.check_server_reply
+        )
         for faculty_id, pattern in enumerate(PATTERNS, start=1):
             names = [f"program {faculty_id}{letter}" for letter in "abcdefgh"[:PROGRAMS]]
             faculty = VirtualFaculty(
@@ -109,8 +111,8 @@ class EndToEndLoad:
                 rival = SimulatedProgram(f"{name}, rival", faculty, encoding, AdaptiveTimeout(*LIMIT_US), request)
                 program = SimulatedProgram(name, faculty, encoding, AdaptiveTimeout(*LIMIT_US), request, rival)
                 self.programs.append(program)
-                cluster.call_later(self.random.randint(*THINK_US), self._begin, program)
-        self._plan_fault()
+                cluster.call_later(self.random.randint(*THINK_US), self._begin_transaction, program)
+        self._schedule_next_fault()
 
     def stop(self) -> None:
         """Stop issuing new requests. Programs keep retrying until they have their results."""
@@ -120,7 +122,7 @@ class EndToEndLoad:
         """Return whether every program has its result and no rooms are on hold."""
         rivals = [program.rival for program in self.programs]
         is_done = all(client is None or client.is_done for client in (*self.programs, *rivals))
-        return is_done and nothing_held(self.cluster)
+        return is_done and has_no_held_rooms(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Fail if called: in this workload, replies go through the servers' frontends."""
@@ -132,7 +134,7 @@ class EndToEndLoad:
 
     # -- programs
 
-    def _begin(self, program: SimulatedProgram) -> None:
+    def _begin_transaction(self, program: SimulatedProgram) -> None:
         """Start a new transaction."""
         if self.stopped:
             return
@@ -146,19 +148,19 @@ class EndToEndLoad:
             f"{program.name}{self.transactions // NAME_TRANSACTIONS}", rng.randint(1, 3), rng.randint(0, 2),
             f"term {term}" if term > 0 else None, transaction_id, rng.random() < 0.3,
         )  # fmt: skip
-        self._ask(program)
+        self._send_request(program)
         if rng.random() < RIVALS:
             self.cluster.call_later(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
 
-    def _ask(self, program: SimulatedProgram) -> None:
+    def _send_request(self, program: SimulatedProgram) -> None:
         program.is_done = False
         request = program.request
         assert request.transaction_id is not None
-        self.journal.requested((program.faculty.id, request.transaction_id), request)
+        self.journal.record_program_request((program.faculty.id, request.transaction_id), request)
         program.retry_state = RequestRetryState(request, program.limit, self.cluster.now_us, program.encoding)
-        self._attempt(program, program.retry_state)
+        self._start_attempt(program, program.retry_state)
 
-    def _attempt(self, program: SimulatedProgram, retry_state: RequestRetryState) -> None:
+    def _start_attempt(self, program: SimulatedProgram, retry_state: RequestRetryState) -> None:
         """Close the current connection and retry on a new one, or give up if no attempts remain."""
         if program.retry_state is not retry_state:
             return
@@ -173,11 +175,13 @@ class EndToEndLoad:
         self.waiting[program.peer] = program
         faculty = program.faculty
         self.network.send(program.name, faculty.name, faculty.on_request, program.peer, retry_state.payload)
-        self.cluster.call_later(max(until_us - now_us, 0), self._time_out, program, retry_state, program.connections)
+        self.cluster.call_later(
+            max(until_us - now_us, 0), self._on_attempt_timeout, program, retry_state, program.connections
+        )
 
-    def _time_out(self, program: SimulatedProgram, retry_state: RequestRetryState, connection: int) -> None:
+    def _on_attempt_timeout(self, program: SimulatedProgram, retry_state: RequestRetryState, connection: int) -> None:
         if program.retry_state is retry_state and program.connections == connection:
-            self._attempt(program, retry_state)
+            self._start_attempt(program, retry_state)
 
     def _on_answer(self, peer: bytes, payload: bytes) -> None:
         program = self.waiting.pop(peer, None)
@@ -185,52 +189,52 @@ class EndToEndLoad:
             return
         reply = program.retry_state.on_payload(payload, self.cluster.now_us)
         if reply is None:
-            self._attempt(program, program.retry_state)
+            self._start_attempt(program, program.retry_state)
         else:
             self._on_reply(program, reply)
 
     def _on_no_answer(self, program: SimulatedProgram, no_answer: NoAnswer) -> None:
         program.retry_state = None
         self.cluster.counts["programs without an answer"] += 1
-        self.journal.left_in_doubt((program.faculty.id, no_answer.transaction_id), program.request)
+        self.journal.record_unknown_outcome((program.faculty.id, no_answer.transaction_id), program.request)
         if program.rival is None:
             program.is_done = True
         else:
-            self.cluster.call_later(self.random.randint(*PAUSE_US), self._ask, program)
+            self.cluster.call_later(self.random.randint(*PAUSE_US), self._send_request, program)
 
     def _on_reply(self, program: SimulatedProgram, reply: ProgramReply) -> None:
         program.retry_state = None
         response, rng = reply.res, self.random
         self.cluster.counts[f"programs told {response.status}"] += 1
-        self.journal.told(program.faculty.id, program.request, response)
+        self.journal.check_program_reply(program.faculty.id, program.request, response)
         if program.rival is None:
             program.is_done = True
             return
         is_in_doubt = ((program.faculty.id, response.transaction_id), program.request) in self.journal.in_doubt
         chance = rng.random()
         if response.status == UNKNOWN or (response.status == UNAVAILABLE and (is_in_doubt or chance < 0.5)):
-            self.cluster.call_later(rng.randint(*PAUSE_US), self._ask, program)
+            self.cluster.call_later(rng.randint(*PAUSE_US), self._send_request, program)
             return
         program.is_done = True
-        next_step: Callable[[SimulatedProgram], None] = self._begin
+        next_step: Callable[[SimulatedProgram], None] = self._begin_transaction
         if response.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
-            next_step = self._repeat if chance < 0.2 else self._send_conflict
+            next_step = self._send_duplicate if chance < 0.2 else self._send_conflict
         self.cluster.call_later(
             rng.randint(*(PAUSE_US if response.status == UNAVAILABLE else THINK_US)), next_step, program
         )
 
-    def _repeat(self, program: SimulatedProgram) -> None:
+    def _send_duplicate(self, program: SimulatedProgram) -> None:
         """Send the same request with the same id, which must return the same result."""
         if not self.stopped:
             self.commands += 1
-            self._ask(program)
+            self._send_request(program)
 
     def _send_conflict(self, program: SimulatedProgram) -> None:
         """Send a different request with the same id, which must return a conflict."""
         if not self.stopped:
             self.commands += 1
             program.request = program.request._replace(classrooms=program.request.classrooms + 1)
-            self._ask(program)
+            self._send_request(program)
 
     def _send_rival_conflict(self, program: SimulatedProgram, request: ProgramRequest) -> None:
         """Have a second client send a different request with the same id, during or shortly after the original."""
@@ -238,42 +242,42 @@ class EndToEndLoad:
         if rival is not None and rival.is_done and not self.stopped:
             self.commands += 1
             rival.request = request._replace(labs=request.labs + 1)
-            self._ask(rival)
+            self._send_request(rival)
 
     # -- World interface, called by the faculties
 
-    def to_server(self, faculty: VirtualFaculty, server: str, route: bytes, payload: bytes) -> None:
+    def send_to_server(self, faculty: VirtualFaculty, server: str, route: bytes, payload: bytes) -> None:
         if server == self.older_server and faculty.pattern == ASYNC:
-            payload = _without_accept(payload)
+            payload = _strip_accept_field(payload)
         arguments = server, route, faculty.pattern, payload
         self.network.send_in_order(faculty.name, server, route, self.servers.receive, *arguments)
 
-    def to_program(self, faculty: VirtualFaculty, peer: bytes, payload: bytes) -> None:
+    def send_to_program(self, faculty: VirtualFaculty, peer: bytes, payload: bytes) -> None:
         self.network.send(faculty.name, "programs", self._on_answer, peer, payload)
 
-    def submitted(self, message: Reserve | Answer) -> None:
-        self.commands += self.journal.submitted(message)
+    def on_message_sent(self, message: Reserve | Answer) -> None:
+        self.commands += self.journal.record_faculty_message(message)
 
-    def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
-        self.journal.delivered(faculty_id, message)
+    def on_message_received(self, faculty_id: int, message: Proposal | Res) -> None:
+        self.journal.check_delivered_message(faculty_id, message)
 
-    def _to_peer(self, server: str, route: bytes, payload: bytes) -> None:
+    def _send_to_faculty(self, server: str, route: bytes, payload: bytes) -> None:
         faculty = self.faculties[route.decode().split(",")[0]]
         self.network.send_in_order(server, faculty.name, route, faculty.on_payload, server, route, payload)
 
-    def _publish(self, server: str, frame: bytes) -> None:
+    def _broadcast_heartbeat(self, server: str, frame: bytes) -> None:
         for faculty in self.faculties.values():
-            self.network.send_in_order(server, faculty.name, b"beats", faculty.on_beat, frame)
+            self.network.send_in_order(server, faculty.name, b"beats", faculty.on_heartbeat, frame)
 
     # -- faculty faults
 
-    def _plan_fault(self) -> None:
+    def _schedule_next_fault(self) -> None:
         self.cluster.call_later(self.random.randint(*FAULT_US), self._inject_fault)
 
     def _inject_fault(self) -> None:
         if self.cluster.faults is CALM:
             return
-        self._plan_fault()
+        self._schedule_next_fault()
         rng = self.random
         faculty = rng.choice(list(self.faculties.values()))
         server = rng.choice("ab")
@@ -287,19 +291,19 @@ class EndToEndLoad:
             case "freeze":
                 faculty.freeze(rng.randint(*FROZEN_US))
             case "cut":
-                self._cut(to_server, to_faculty)
+                self._block_links(to_server, to_faculty)
             case "deaf":
-                self._cut(to_faculty)
+                self._block_links(to_faculty)
             case "mute":
-                self._cut(to_server)
+                self._block_links(to_server)
             case "isolated":
-                self._cut(*((faculty.name, name) for name in "ab"), *((name, faculty.name) for name in "ab"))
+                self._block_links(*((faculty.name, name) for name in "ab"), *((name, faculty.name) for name in "ab"))
 
-    def _cut(self, *links: tuple[str, str]) -> None:
+    def _block_links(self, *links: tuple[str, str]) -> None:
         self.cluster.cut(links, self.random.randint(*CUT_US))
 
 
-def _without_accept(payload: bytes) -> bytes:
+def _strip_accept_field(payload: bytes) -> bytes:
     """Return a faculty's payload as a server sees it that does not know the field `acepta`."""
     messages, encoding, _ = wire.decode_requests(payload)
     encoded_messages = []
@@ -307,4 +311,4 @@ def _without_accept(payload: bytes) -> bytes:
         assert isinstance(message, Reserve | Answer)
         plain_message = message._replace(accept=False) if isinstance(message, Reserve) else message
         encoded_messages.append(wire.encode(plain_message, encoding))
-    return whole(encoded_messages, encoding)
+    return pack_single_payload(encoded_messages, encoding)

@@ -38,14 +38,14 @@ class FacultyJournal(ClientJournal):
 
     # -- requests
 
-    def requested(self, transaction: Transaction, request: ProgramRequest) -> None:
+    def record_program_request(self, transaction: Transaction, request: ProgramRequest) -> None:
         """Record that a program is about to send a request, which may be new, a retry or a conflict."""
         requests = self.requests.setdefault(transaction, [])
         if request not in requests:
             requests.append(request)
         self.untouched.discard((transaction, request))
 
-    def submitted(self, message: Reserve | Answer) -> bool:
+    def record_faculty_message(self, message: Reserve | Answer) -> bool:
         """Record a request or an answer to a proposal that a faculty sends to a server.
 
         Return True the first time that the transaction sends that type of message, and False for repeats. Raise
@@ -62,12 +62,12 @@ class FacultyJournal(ClientJournal):
                 raise InvariantViolation("I5", f"{message} contradicts the faculty's earlier answer")
         else:
             is_first = transaction not in self.reserves
-            self._check_reserve(transaction, message)
+            self._check_reserve_command(transaction, message)
         if is_first:
-            self.asked(message)
+            self.record_command(message)
         return is_first
 
-    def _check_reserve(self, transaction: Transaction, reserve: Reserve) -> None:
+    def _check_reserve_command(self, transaction: Transaction, reserve: Reserve) -> None:
         """Check that a faculty's reservation request matches a program's request, and is identical on every retry."""
         submissions = self.submissions.setdefault(transaction, [])
         if reserve in submissions:
@@ -91,29 +91,29 @@ class FacultyJournal(ClientJournal):
 
     # -- replies
 
-    def said(self, faculty_id: int, answer: Any, seq: int | None) -> None:
+    def check_server_reply(self, faculty_id: int, answer: Any, seq: int | None) -> None:
         """Check a server's reply at the moment it is produced, before the network can delay or lose it."""
-        self.check(self._command_of((faculty_id, answer.transaction_id), answer), answer, seq)
+        self.check(self._command_for_reply((faculty_id, answer.transaction_id), answer), answer, seq)
 
-    def delivered(self, faculty_id: int, message: Proposal | Res) -> None:
+    def check_delivered_message(self, faculty_id: int, message: Proposal | Res) -> None:
         """Check that a proposal or result received by a faculty matches the reply that the server sent."""
         transaction = faculty_id, message.transaction_id
         if isinstance(message, Res):
-            self._check_res(transaction, message)
+            self._check_result_message(transaction, message)
         elif transaction not in self.proposals:
             raise InvariantViolation("I5", f"faculty {faculty_id} received {message}, but no server sent it")
         else:
             self.check(self.reserves[transaction], message, self.proposals[transaction][1])
 
-    def told(self, faculty_id: int, request: ProgramRequest, response: Res) -> None:
+    def check_program_reply(self, faculty_id: int, request: ProgramRequest, response: Res) -> None:
         """Check the reply that a program received, which may be a result, a refusal or UNKNOWN."""
         transaction = faculty_id, response.transaction_id
         is_known = transaction in self.results
         if response.status == UNKNOWN:
-            self.left_in_doubt(transaction, request)
+            self.record_unknown_outcome(transaction, request)
         elif response.status == commands.UNAVAILABLE:
             if (transaction, request) not in self.in_doubt and not is_known:
-                self._check_untouched(transaction, request, response)
+                self._check_no_rooms_proposed(transaction, request, response)
         elif response.status == commands.INVALID:
             if response.code != commands.CONFLICT or len(self.requests[transaction]) == 1:
                 raise InvariantViolation("I5", f"{request} got an unexpected {response}")
@@ -121,7 +121,7 @@ class FacultyJournal(ClientJournal):
         elif not is_known:
             raise InvariantViolation("I5", f"a program received {response}, but no server sent it")
         else:
-            self._check_res(transaction, response)
+            self._check_result_message(transaction, response)
             self.in_doubt.discard((transaction, request))
             if self.decided_requests.setdefault(transaction, request) != request:
                 raise InvariantViolation(
@@ -130,23 +130,23 @@ class FacultyJournal(ClientJournal):
         if self.decided_requests.get(transaction) == request and (transaction, request) in self.conflicts:
             raise InvariantViolation("A10", f"{request} received both a result and a conflict error")
 
-    def left_in_doubt(self, transaction: Transaction, request: ProgramRequest) -> None:
+    def record_unknown_outcome(self, transaction: Transaction, request: ProgramRequest) -> None:
         """Record that a program got no definite reply, so the request may or may not have taken effect."""
         self.in_doubt.add((transaction, request))
 
-    def _check_untouched(self, transaction: Transaction, request: ProgramRequest, response: Res) -> None:
+    def _check_no_rooms_proposed(self, transaction: Transaction, request: ProgramRequest, response: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
             raise InvariantViolation("I5", f"{response} says that nothing happened, but rooms had been proposed")
         self.untouched.add((transaction, request))
 
-    def _check_res(self, transaction: Transaction, response: Res) -> None:
+    def _check_result_message(self, transaction: Transaction, response: Res) -> None:
         if response.status == commands.UNAVAILABLE:
             if response.code not in (commands.BUSY, commands.LIMIT_REACHED, NOT_ACTIVE):
                 raise InvariantViolation("I5", f"{response} has a code that is invalid for its status")
             return
         seq = None if response.receipt is None else response.receipt.seq
         result = Result(*response[:7])
-        self.check(self._command_of(transaction, result), result, seq)
+        self.check(self._command_for_reply(transaction, result), result, seq)
         if response.receipt is not None:
             first_receipt = self.receipts.setdefault(response.receipt.seq, response.receipt)
             if response.receipt[:3] != first_receipt[:3] or not 1 <= response.receipt.copies <= 2:
@@ -154,7 +154,7 @@ class FacultyJournal(ClientJournal):
                     "I5", f"{response} has an invalid receipt or one that differs from {first_receipt}"
                 )
 
-    def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
+    def _command_for_reply(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
         """Return the command that caused a reply: an answer to a proposal, or a conflicting or original request."""
         if transaction not in self.reserves:
             raise InvariantViolation("I5", f"{answer} refers to transaction {transaction}, which was never started")

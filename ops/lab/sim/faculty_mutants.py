@@ -20,10 +20,10 @@ from nodes.rooms.server.frontend_core import FrontendCore
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from projections.rooms.commands import DENIED, NOT_ENOUGH_ROOMS
 
-_retry = FacultyCore._retry
+_retry = FacultyCore._retry_due_transactions
 _follow = FacultyCore._follow_active_server
 _on_request = FacultyCore.on_request
-_push_expiry = FrontendCore._push_expiry
+_push_expiry = FrontendCore._notify_expiry
 
 
 def _retry_under_a_new_id(self: FacultyCore, now: ClockReading) -> list[Effect]:
@@ -36,11 +36,11 @@ def _retry_under_a_new_id(self: FacultyCore, now: ClockReading) -> list[Effect]:
     return _retry(self, now)
 
 
-def _invent_result(self: FacultyCore, transaction_id: str, reason: str | None = None) -> Res:  # noqa: ARG001 - signature
+def _fabricate_denial(self: FacultyCore, transaction_id: str, reason: str | None = None) -> Res:  # noqa: ARG001 - signature
     return Res(transaction_id, DENIED, NOT_ENOUGH_ROOMS, "no rooms were found in time")
 
 
-def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
+def _follow_ignoring_epochs(self: FacultyCore, now: ClockReading) -> list[Effect]:
     heartbeats = self._heartbeats
     self._heartbeats = {
         name: _LastHeartbeat(heartbeat._replace(epoch=1), boot_us) for name, (heartbeat, boot_us) in heartbeats.items()
@@ -50,15 +50,17 @@ def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
     return effects
 
 
-def _forget_doubt(self: FacultyCore, transaction: Transaction) -> bool:  # noqa: ARG001 - patched signature
+def _ignore_uncertain_attempts(self: FacultyCore, transaction: Transaction) -> bool:  # noqa: ARG001 - patched signature
     return transaction.attempts == transaction.refusals
 
 
-def _save_programs_last(self: FacultyCore, route: object, request: ProgramRequest, now: ClockReading) -> list[Effect]:
+def _save_programs_after_sending(
+    self: FacultyCore, route: object, request: ProgramRequest, now: ClockReading
+) -> list[Effect]:
     return sorted(_on_request(self, route, request, now), key=lambda effect: isinstance(effect, SavePrograms))
 
 
-def _push_to_the_oldest(
+def _send_expiry_to_oldest_request(
     self: FrontendCore[bytes],
     batch: Batch,
     seq: int,
@@ -70,11 +72,11 @@ def _push_to_the_oldest(
         _push_expiry(self, batch, seq, oldest_key[1], faculty_id)
 
 
-def _trust_refusal(self: RequestRetryState, response: Res) -> Res:  # noqa: ARG001 - patched signature
+def _pass_refusal_unchecked(self: RequestRetryState, response: Res) -> Res:  # noqa: ARG001 - patched signature
     return response
 
 
-def _copies_of_all(
+def _count_out_of_sync_copies(
     me: Member,
     seq: int,
     required_members: Collection[Member],  # noqa: ARG001 - patched signature
@@ -86,32 +88,32 @@ def _copies_of_all(
 FACULTY_MUTANTS: dict[str, Mutant] = {
     "new id at a retry": Mutant(
         "A10", "a faculty retries with a new transaction id",
-        ((FacultyCore, "_retry", _retry_under_a_new_id),),
+        ((FacultyCore, "_retry_due_transactions", _retry_under_a_new_id),),
     ),
     "unknown told as denied": Mutant(
         "A10", "a faculty reports DENIED when the result is unknown",
-        ((FacultyCore, "_unknown_result", _invent_result),),
+        ((FacultyCore, "_unknown_result", _fabricate_denial),),
     ),
     "epoch of a beat ignored": Mutant(
         "A6", "a faculty follows any active server, whatever its epoch",
-        ((FacultyCore, "_follow_active_server", _follow_any_active),),
+        ((FacultyCore, "_follow_active_server", _follow_ignoring_epochs),),
     ),
     "doubt forgotten": Mutant(
-        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_was_never_executed", _forget_doubt),)
+        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_was_never_executed", _ignore_uncertain_attempts),)
     ),
     "programs saved last": Mutant(
         "A21", "a request is sent before its program's id is durable",
-        ((FacultyCore, "on_request", _save_programs_last),),
+        ((FacultyCore, "on_request", _save_programs_after_sending),),
     ),
     "expiry pushed to the oldest": Mutant(
         "A9", "an expiry is pushed for the wrong hold of a faculty",
-        ((FrontendCore, "_push_expiry", _push_to_the_oldest),),
+        ((FrontendCore, "_notify_expiry", _send_expiry_to_oldest_request),),
     ),
     "refusal of one attempt believed": Mutant(
         "A3", "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
-        ((RequestRetryState, "_mark_unknown_after_retry", _trust_refusal),)
+        ((RequestRetryState, "_mark_unknown_after_retry", _pass_refusal_unchecked),)
     ),
     "replaced disk counted": Mutant(
-        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "count_copies", _copies_of_all),)
+        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "count_copies", _count_out_of_sync_copies),)
     ),
 }  # fmt: skip

@@ -7,7 +7,14 @@ from typing import Any, NamedTuple
 
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.process_pool import ProcessPool
-from ops.lab.sim.suite import ScheduleFailure, SeededSchedule, SuiteTotals, chunks, run_directed, run_schedules
+from ops.lab.sim.suite import (
+    ScheduleFailure,
+    SeededSchedule,
+    SuiteTotals,
+    run_directed_schedules,
+    run_schedules,
+    schedule_chunks,
+)
 
 
 class MutantResult(NamedTuple):
@@ -18,11 +25,11 @@ class MutantResult(NamedTuple):
     seeded: ScheduleFailure | None
 
     @property
-    def survives(self) -> bool:
+    def is_undetected(self) -> bool:
         """Whether no simulation detected the mutant, which indicates a gap in the suite."""
         return not self.directed and self.seeded is None
 
-    def row(self) -> dict[str, Any]:
+    def to_row(self) -> dict[str, Any]:
         """Return this result as a table or JSON row.
 
         The `invariant` column names the invariant that the bug violated. It is taken from the random simulation that
@@ -40,7 +47,7 @@ class MutantResult(NamedTuple):
         }
 
 
-def search(
+def search_for_mutants(
     pool: ProcessPool, names: Sequence[str], loads: Sequence[str], seeds: range, on_progress: Callable[[int], None]
 ) -> list[MutantResult]:
     """Simulate each deliberate bug (mutant) until a seed detects it, then run the scripted scenarios against it.
@@ -49,16 +56,16 @@ def search(
     """
     seeded_failures: dict[str, ScheduleFailure] = {}
 
-    def tasks() -> Iterator[tuple[str, list[SeededSchedule]]]:
-        for chunk in chunks(loads, seeds):
+    def generate_tasks() -> Iterator[tuple[str, list[SeededSchedule]]]:
+        for chunk in schedule_chunks(loads, seeds):
             yield from ((name, chunk) for name in names if name not in seeded_failures)
 
-    for name, totals in pool.in_order(_run, tasks()):
+    for name, totals in pool.map_in_order(_run_mutant_schedules, generate_tasks()):
         if totals.failure is not None and name not in seeded_failures:
             seeded_failures[name] = totals.failure
             on_progress(len(seeded_failures))
-    return [MutantResult(name, tuple(run_directed(name)), seeded_failures.get(name)) for name in names]
+    return [MutantResult(name, tuple(run_directed_schedules(name)), seeded_failures.get(name)) for name in names]
 
 
-def _run(mutant: str, schedules: Sequence[SeededSchedule]) -> tuple[str, SuiteTotals]:
+def _run_mutant_schedules(mutant: str, schedules: Sequence[SeededSchedule]) -> tuple[str, SuiteTotals]:
     return mutant, run_schedules(schedules, mutant)

@@ -24,41 +24,43 @@ from projections.rooms.commands import Reserve
 from projections.rooms.decisions import corrections, reserve
 from projections.rooms.decisions.results import result_of
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.transaction_ids import act_key, request_id_of
+from projections.rooms.domain.transaction_ids import admin_command_key, request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state import write_model
 from projections.rooms.state.holds import Holds
-from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome, pack_act
+from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome, pack_admin_outcome
 from projections.rooms.state.term import RoomSet, Term, Timetable
 from projections.rooms.state.write_model import WriteModel
 
 _decide = RoomsMachine.decide
 
 
-def _expire_silently(self: PrimaryRole, batch: BatchBuilder, _now_us: int) -> None:
+def _expire_without_logging(self: PrimaryRole, batch: BatchBuilder, _now_us: int) -> None:
     fold = self.node.fold
     for machine in fold.machines.values():
         for event in machine.due(batch.ts_us, DUE_EVENTS_PER_BATCH):
             machine.evolve(event, fold.seq, batch.ts_us)
 
 
-def _decide_again(self: RoomsMachine, command: Any, now_us: int) -> Decision:
+def _decide_retry_as_new(self: RoomsMachine, command: Any, now_us: int) -> Decision:
     if isinstance(command, Reserve) and command.term not in self.inventory.closed_terms:
-        return reserve._propose(self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us)
+        return reserve._propose_or_deny(
+            self.inventory, self.settings, command, request_id_of(command.transaction_id), now_us
+        )
     return _decide(self, command, now_us)
 
 
-def _wall_ts(self: LogClock, now: ClockReading) -> int:  # noqa: ARG001 - patched signature
+def _wall_clock_timestamp(self: LogClock, now: ClockReading) -> int:  # noqa: ARG001 - patched signature
     return now.wall_us
 
 
-def _rooms_without_mobile(
+def _omit_mobile_labs(
     term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile_labs: tuple[int, ...], hours: Hours
 ) -> RoomSet:
     return RoomSet(term.catalog.mask(classrooms + labs), len(classrooms), len(labs), len(mobile_labs), hours)
 
 
-def _first_parts_of(
+def _reserve_only_first_parts(
     term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile_labs: tuple[int, ...], hours: Hours
 ) -> RoomSet:
     bits = (term.catalog.bits[position] for position in classrooms + labs + mobile_labs)
@@ -66,36 +68,36 @@ def _first_parts_of(
     return RoomSet(rooms, len(classrooms) + len(mobile_labs), len(labs), len(mobile_labs), hours)
 
 
-def _check_nothing(*arguments: object) -> None:
+def _treat_all_rooms_as_free(*arguments: object) -> None:
     """Inject a bug: treat every room as free."""
 
 
-def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - patched signature
+def _ignore_hours_of_shared_rooms(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     return self.rooms
 
 
-def _leave_at_every_hour(self: Timetable, room_mask: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
-    for by_slot in self._taken.values():
+def _release_room_at_all_hours(self: Timetable, room_mask: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
+    for by_slot in self._rooms_by_week_and_slot.values():
         by_slot.update({slot: occupied_rooms & ~room_mask for slot, occupied_rooms in by_slot.items()})
     self.rooms &= ~room_mask
     return room_mask
 
 
-def _free_or_shared(self: corrections.FreeRooms, *_: object) -> int:
+def _treat_shared_rooms_as_free(self: corrections.FreeRooms, *_: object) -> int:
     return self.free | self.timetable.rooms
 
 
-def _forget_results(self: WriteModel, actor: str, request_id: str | bytes) -> None:
+def _ignore_earlier_results(self: WriteModel, actor: str, request_id: str | bytes) -> None:
     """Inject a bug: never find the earlier result of a retried request."""
 
 
 def _remember_newest(self: WriteModel, event: Event, outcome: TermCommandOutcome) -> None:
-    key = act_key(event.actor, event.request_id)
+    key = admin_command_key(event.actor, event.request_id)
     if self.sessions.get(key) is None:
-        self.sessions.add(outcome.term, key, pack_act(outcome))
+        self.sessions.add(outcome.term, key, pack_admin_outcome(outcome))
 
 
-def _extend_nothing(self: Holds, by_us: int) -> None:
+def _skip_deadline_extension(self: Holds, by_us: int) -> None:
     """Inject a bug: leave the deadlines unchanged after an outage."""
 
 
@@ -105,42 +107,42 @@ def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: Transa
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
-        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_record_timer_events", _expire_silently),)
+        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_record_timer_events", _expire_without_logging),)
     ),
-    "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_again),)),
+    "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_retry_as_new),)),
     "conflict taken for a repetition": Mutant(
         "A10", "a different request with a known id gets the original request's result",
-        ((reserve, "repeat_finished", _repeat_without_compare),),
+        ((reserve, "answer_retry_of_finished", _repeat_without_compare),),
     ),
     "mobile lab counted twice": Mutant(
         "A14", "a classroom lent as a lab stays free as a classroom",
-        ((write_model, "rooms_of", _rooms_without_mobile),),
+        ((write_model, "build_room_set", _omit_mobile_labs),),
     ),
     "part of a joined room granted": Mutant(
-        "A14", "allocating a joined room takes only one of its parts", ((write_model, "rooms_of", _first_parts_of),)
+        "A14", "allocating a joined room takes only one of its parts", ((write_model, "build_room_set", _reserve_only_first_parts),)
     ),
     "taken room closed": Mutant(
         "A14", "a correction closes or assigns an occupied room",
-        ((corrections._Correction, "_check_free", _check_nothing),),
+        ((corrections._Correction, "_check_free", _treat_all_rooms_as_free),),
     ),
     "taken hours not looked at": Mutant(
-        "A14", "a shared room is free at every hour", ((Timetable, "free_at", _every_shared_room),)
+        "A14", "a shared room is free at every hour", ((Timetable, "free_at", _ignore_hours_of_shared_rooms),)
     ),
     "shared room freed for all": Mutant(
         "A14", "releasing a shared room also releases other programs' meeting times",
-        ((Timetable, "leave", _leave_at_every_hour),),
+        ((Timetable, "vacate_rooms", _release_room_at_all_hours),),
     ),
     "moved at whatever hour": Mutant(
         "A14", "a correction assigns a shared room at times when it is occupied",
-        ((corrections.FreeRooms, "free_during", _free_or_shared),),
+        ((corrections.FreeRooms, "free_during", _treat_shared_rooms_as_free),),
     ),
     "repeated change done twice": Mutant(
         "A10", "a correction that is sent again is carried out again",
-        ((WriteModel, "act", _forget_results), (WriteModel, "_store_command", _remember_newest)),
+        ((WriteModel, "find_admin_outcome", _ignore_earlier_results), (WriteModel, "_store_command", _remember_newest)),
     ),
-    "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_ts),)),
+    "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_clock_timestamp),)),
     "deadlines not extended": Mutant(
-        "R13", "holds expire during an outage", ((Holds, "extend", _extend_nothing),)
+        "R13", "holds expire during an outage", ((Holds, "extend", _skip_deadline_extension),)
     ),
 }  # fmt: skip
 

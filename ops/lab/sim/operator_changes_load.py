@@ -25,7 +25,7 @@ from projections.rooms.commands import (
     SetTermDates,
     TermChangeResult,
 )
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 
 CORRECTION_US: Final = (60_000, 200_000)
@@ -33,23 +33,23 @@ DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in ran
 """Mondays and Wednesdays that lie within every term."""
 
 TODAY: Final = DAYS[4]
-_SERIES: Final = Requirements(hours=hours_of(["MO 08:00-09:50", "WE 08:00-09:50"]), term_start=str(MONDAY))
+_SERIES: Final = Requirements(hours=parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50"]), term_start=str(MONDAY))
 REQUIREMENTS: Final = (
     None, Requirements(25), Requirements(50), Requirements(0, ("beamer",)), Requirements(20, (), ("B1",)),
-    Requirements(20, hours=hours_of(["MO 08:00-09:50"])),
-    Requirements(hours=hours_of(["MO 09:50-11:40"]), group="02"),
-    Requirements(hours=hours_of(["MO 08:00-09:50", "WE 08:00-09:50"])),
-    Requirements(hours=hours_of(["WE 09:00-10:50"])),
-    Requirements(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"])),
-    Requirements(20, hours=hours_of(["MO 09:00-10:50"]), weeks=weeks_of(["7-9", "12"])),
+    Requirements(20, hours=parse_meeting_times(["MO 08:00-09:50"])),
+    Requirements(hours=parse_meeting_times(["MO 09:50-11:40"]), group="02"),
+    Requirements(hours=parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50"])),
+    Requirements(hours=parse_meeting_times(["WE 09:00-10:50"])),
+    Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]), weeks=parse_week_ranges(["1-7"])),
+    Requirements(20, hours=parse_meeting_times(["MO 09:00-10:50"]), weeks=parse_week_ranges(["7-9", "12"])),
     _SERIES._replace(since=TODAY, details=(("title", "Genetics"),)),
     _SERIES._replace(first=DAYS[1], last=DAYS[8]),
-    _SERIES._replace(weeks=weeks_of(["2-6"]), skips_breaks=True),
+    _SERIES._replace(weeks=parse_week_ranges(["2-6"]), skips_breaks=True),
     _SERIES._replace(hours=(), dates=((DAYS[2], 8 * 60, 10 * 60), (DAYS[9], 9 * 60, 12 * 60))),
     _SERIES._replace(seats=500, origin=(("row", "7"),)),
 )  # fmt: skip
 AMENDMENTS: Final[tuple[dict[str, Any], ...]] = (
-    {"seats": 30}, {"hours": hours_of(["WE 09:00-10:50"])}, {"last": DAYS[9]}, {"cancels": True},
+    {"seats": 30}, {"hours": parse_meeting_times(["WE 09:00-10:50"])}, {"last": DAYS[9]}, {"cancels": True},
     {"dates": ((DAYS[7], 14 * 60, 16 * 60),)}, {"details": (("note", "Quiz"),)},
 )  # fmt: skip
 
@@ -59,37 +59,42 @@ class OperatorChangesLoad(RoomsLoad):
 
     def __init__(self, seed: int, *, one_round_trip: bool = False) -> None:
         super().__init__(seed, one_round_trip=one_round_trip)
-        self._operator_commands = 0
+        self._operator_command_count = 0
 
     def start(self, cluster: SimulatedCluster) -> None:
         """Start the clients and schedule the operator's first command."""
         super().start(cluster)
-        cluster.call_later(self.random.randint(*CORRECTION_US), self._correct)
+        cluster.call_later(self.random.randint(*CORRECTION_US), self._send_random_operator_command)
 
-    def _ask(self, client: SimulatedClient, command: commands.Command) -> None:
+    def _issue_command(self, client: SimulatedClient, command: commands.Command) -> None:
         if isinstance(command, Reserve) and client.command is None and command.fit is None:
             original = self.journal.reserves.get((command.faculty_id, command.transaction_id))
             if original is None:
                 command = command._replace(fit=self.random.choice(REQUIREMENTS))
-        super()._ask(client, command)
+        super()._issue_command(client, command)
 
-    def _correct(self) -> None:
+    def _send_random_operator_command(self) -> None:
         if self.stopped:
             return
-        self.cluster.call_later(self.random.randint(*CORRECTION_US), self._correct)
+        self.cluster.call_later(self.random.randint(*CORRECTION_US), self._send_random_operator_command)
         if self.registrar.command is None:
-            self._operator_commands += 1
-            makers = self._opening, self._term_dates, self._correction, self._dated_correction
+            self._operator_command_count += 1
+            makers = (
+                self._random_open_term_command,
+                self._random_term_dates_command,
+                self._random_correction,
+                self._random_dated_correction,
+            )
             [make_command] = self.random.choices(makers, (2, 1, 4, 4))
-            self._ask(self.registrar, make_command())
+            self._issue_command(self.registrar, make_command())
 
-    def _opening(self) -> OpenTerm:
+    def _random_open_term_command(self) -> OpenTerm:
         """Return a command that opens a term, omitting two random rooms and any combined rooms that include them."""
         missing_rooms = {room.id for room in self.random.sample(JOINED.rooms, 2)}
         rooms = tuple(room for room in JOINED.rooms if not missing_rooms & {room.id, *room.parts})
-        return OpenTerm(f"open-{self._operator_commands}", self.random.choice(self.terms), rooms, REGISTRAR)
+        return OpenTerm(f"open-{self._operator_command_count}", self.random.choice(self.terms), rooms, REGISTRAR)
 
-    def _correction(self) -> Correct:
+    def _random_correction(self) -> Correct:
         """Return a random correction that moves or releases allocated rooms and closes or reopens rooms."""
         rng, term = self.random, self.random.choice(self.terms)
         possible_changes = [
@@ -103,14 +108,14 @@ class OperatorChangesLoad(RoomsLoad):
         rooms_to_close = tuple(rng.sample(JOINED.ids, rng.random() < 0.3))
         reopens = tuple(rng.sample(JOINED.ids, rng.randint(0, 4)))
         changes = tuple(rng.sample(possible_changes[-6:], min(len(possible_changes), 6, rng.randint(0, 2))))
-        transaction_id = f"correct-{self._operator_commands}"
+        transaction_id = f"correct-{self._operator_command_count}"
         return Correct(
             transaction_id, term, REGISTRAR, "flood", closes=rooms_to_close, reopens=reopens, changes=changes
         )
 
-    def _dated_correction(self) -> CorrectPlacements:
+    def _random_dated_correction(self) -> CorrectPlacements:
         """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""
-        rng, correction = self.random, CorrectPlacements(*self._correction()[:7])
+        rng, correction = self.random, CorrectPlacements(*self._random_correction()[:7])
         day = rng.choice(DAYS)
         first, last = rng.choice((("", ""), ("", ""), (day, ""), (day, day)))
         if correction.changes and rng.random() < 0.6:
@@ -118,18 +123,18 @@ class OperatorChangesLoad(RoomsLoad):
             correction = correction._replace(changes=(), closes=(), amendments=(amendment,))
         return correction._replace(since=TODAY, first=first, last=last)
 
-    def _term_dates(self) -> SetTermDates:
+    def _random_term_dates_command(self) -> SetTermDates:
         """Return a command that adds or removes a holiday, or moves a term's last day."""
         rng, holiday = self.random, self.random.choice(DAYS[5:7])
-        command = SetTermDates(f"dates-{self._operator_commands}", rng.choice(self.terms), REGISTRAR)
+        command = SetTermDates(f"dates-{self._operator_command_count}", rng.choice(self.terms), REGISTRAR)
         return rng.choice((
             command._replace(pauses=((holiday, holiday, "Holiday"),)), command._replace(drops=(holiday,)),
             command._replace(last=str(MONDAY + timedelta(weeks=rng.randint(13, 16)))),
         ))  # fmt: skip
 
-    def _advance(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
+    def _advance_transaction(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
         if not isinstance(command, OperatorCommand):
-            super()._advance(client, command, answer)
+            super()._advance_transaction(client, command, answer)
             return
         client.command = None
         if isinstance(answer, TermChangeResult) and self.random.random() < 0.3:
@@ -137,14 +142,16 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _send_duplicate(self, client: SimulatedClient, command: commands.Command) -> None:
         if client.command is None and not self.stopped:
-            self._ask(client, command)
+            self._issue_command(client, command)
 
-    def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
+    def _choose_next_command(
+        self, client: SimulatedClient, command: commands.Command, answer: Any
+    ) -> commands.Command | None:
         """Return a client's next command, or None to start a new transaction.
 
         A request refused with NO_SUCH_ROOM gets no follow-up, because the server keeps a record only of a list row.
         """
         if getattr(answer, "code", None) == commands.NO_SUCH_ROOM:
             return None
-        step = super()._next_step(client, command, answer)
+        step = super()._choose_next_command(client, command, answer)
         return step._replace(since=TODAY) if isinstance(step, Release) and self.random.random() < 0.5 else step

@@ -32,7 +32,7 @@ class ProcessPool:
         self._executor = executor
         self._in_flight_max = TASKS_PER_PROCESS * jobs
 
-    def in_order(self, call: Callable[..., Result], tasks: Iterable[tuple[Any, ...]]) -> Iterator[Result]:
+    def map_in_order(self, call: Callable[..., Result], tasks: Iterable[tuple[Any, ...]]) -> Iterator[Result]:
         """Yield `call(*task)` for each task, in order. `tasks` is consumed only as capacity becomes available."""
         if self._executor is None:
             yield from (call(*task) for task in tasks)
@@ -53,9 +53,9 @@ def open_pool(jobs: int) -> Iterator[ProcessPool]:
         yield ProcessPool(None, 1)
         return
     existing_children = active_children()
-    with ProcessPoolExecutor(jobs, _fork, initializer=_prepare, initargs=(os.getpid(),)) as executor:
+    with ProcessPoolExecutor(jobs, _fork, initializer=_initialize_worker, initargs=(os.getpid(),)) as executor:
         try:
-            _start(executor)
+            _start_workers(executor)
             yield ProcessPool(executor, jobs)
         except BaseException:
             for worker in active_children():
@@ -66,7 +66,7 @@ def open_pool(jobs: int) -> Iterator[ProcessPool]:
             executor.shutdown(cancel_futures=True)
 
 
-def _start(executor: ProcessPoolExecutor) -> None:
+def _start_workers(executor: ProcessPoolExecutor) -> None:
     """Start all workers with SIGINT and SIGTERM blocked.
 
     An executor that is interrupted while starting workers can hang or leave a worker behind.
@@ -78,7 +78,7 @@ def _start(executor: ProcessPoolExecutor) -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
-def _prepare(parent: int) -> None:
+def _initialize_worker(parent: int) -> None:
     """Set up a worker: ignore Ctrl-C, exit with the parent, and exclude inherited objects from garbage collection."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)

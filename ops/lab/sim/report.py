@@ -10,7 +10,7 @@ import click
 from es.testing.directed_schedules import DIRECTED
 from ops.lab import check_results
 from ops.lab.check_results import RunSeriesSummary
-from ops.lab.sim.code_version import revision
+from ops.lab.sim.code_version import code_revision
 from ops.lab.sim.mutant_search import MutantResult
 from ops.lab.sim.shrink import ShrinkResult
 from ops.lab.sim.suite import LOADS, ScheduleFailure, SuiteTotals
@@ -21,7 +21,7 @@ COUNTS_SHOWN = ("register changes", "opening -> leading", "answers", "lost", "du
 MUTANT_COLUMNS = ("mutant", "rule", "load", "seed", "invariant", "directed")
 
 
-def show_run(
+def print_run_report(
     totals: SuiteTotals,
     failure: ScheduleFailure | None,
     shrink_result: ShrinkResult | None,
@@ -34,7 +34,7 @@ def show_run(
     """Print the statistics of a run and its failure, if any. JSON always includes the coverage; text on request."""
     runs = totals.schedules + (shrink_result is not None)
     details = {
-        "commit": revision(),
+        "commit": code_revision(),
         "jobs": jobs,
         "schedules_per_s": round(runs / max(seconds, 0.001), 1),
         "commands": totals.commands,
@@ -57,31 +57,35 @@ def show_run(
     _show_failure(failure, shrink_result, mutant)
 
 
-def show_traced(runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, output: str) -> None:
+def print_traced_run_report(
+    runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, output: str
+) -> None:
     """Print the outcome of schedules whose traces were already printed."""
     if output == JSON:
-        _show_json(runs, failure, mutant, seconds, {"commit": revision()})
+        _show_json(runs, failure, mutant, seconds, {"commit": code_revision()})
     else:
         _show_failure(failure, None, mutant)
 
 
-def show_mutants(results: Sequence[MutantResult], seeds: int, seconds: float, output: str) -> None:
+def print_mutant_report(results: Sequence[MutantResult], seeds: int, seconds: float, output: str) -> None:
     """Print how each mutant was detected, and report the surviving mutants as failures."""
-    rows = [result.row() for result in results]
-    survivors = [result.mutant for result in results if result.survives]
+    rows = [result.to_row() for result in results]
+    survivors = [result.mutant for result in results if result.is_undetected]
     if output == JSON:
         failures = tuple(
             check_results.CheckFailure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
             for name in survivors
         )
-        details = {"commit": revision(), "seeds": seeds, "mutants": rows}
-        check_results.show(RunSeriesSummary("mutants", len(rows), failures, round(seconds, 1), details), output)
+        details = {"commit": code_revision(), "seeds": seeds, "mutants": rows}
+        check_results.print_check_outcome(
+            RunSeriesSummary("mutants", len(rows), failures, round(seconds, 1), details), output
+        )
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
     by_seed = sum(result.seeded is not None for result in results)
     click.echo(
         f"{len(results) - len(survivors)} of {len(results)} mutants found, {by_seed} of them by {seeds} seeds, "
-        f"in {seconds:.1f} s, commit {revision()}"
+        f"in {seconds:.1f} s, commit {code_revision()}"
     )
     for name in survivors:
         click.echo(f"SURVIVES {name}")
@@ -90,8 +94,8 @@ def show_mutants(results: Sequence[MutantResult], seeds: int, seconds: float, ou
 def _show_json(
     runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, details: Mapping[str, Any]
 ) -> None:
-    failures = () if failure is None else (check_results.CheckFailure(str(failure), failure.replay(mutant)),)
-    check_results.show(RunSeriesSummary(NAME, runs, failures, round(seconds, 1), details), JSON)
+    failures = () if failure is None else (check_results.CheckFailure(str(failure), failure.replay_command(mutant)),)
+    check_results.print_check_outcome(RunSeriesSummary(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
 def _shrink_summary(shrink_result: ShrinkResult) -> dict[str, Any]:
@@ -127,11 +131,11 @@ def _show_failure(failure: ScheduleFailure | None, shrink_result: ShrinkResult |
         original_run = shrink_result.before
         assert original_run.failure is not None
         click.echo(
-            f"replay the original failure ({len(original_run.struck)} faults): {original_run.failure.replay(mutant)}"
+            f"replay the original failure ({len(original_run.struck)} faults): {original_run.failure.replay_command(mutant)}"
         )
         click.echo(f"shrunk to {len(shrink_result.after.struck)} faults in {shrink_result.runs} runs:")
         click.echo("\n".join(shrink_result.after.trace))
     elif isinstance(failure.where, str):
         click.echo(DIRECTED[failure.where].strip())
-    click.echo(f"commit {revision()}")
-    click.echo(f"replay: {failure.replay(mutant)}")
+    click.echo(f"commit {code_revision()}")
+    click.echo(f"replay: {failure.replay_command(mutant)}")

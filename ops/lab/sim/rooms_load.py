@@ -13,7 +13,7 @@ from typing import Any
 from es.replication.effects import Refusal
 from es.testing.cluster import SimulatedCluster
 from ops.lab.sim.client_journal import ClientJournal
-from ops.lab.sim.small_rooms_config import nothing_held
+from ops.lab.sim.small_rooms_config import has_no_held_rooms
 from projections.rooms import commands
 from projections.rooms.commands import Answer, CloseTerm, Proposal, Release, Reserve, Result
 from projections.rooms.machine import NAME
@@ -68,7 +68,7 @@ class RoomsLoad:
         self.cluster = cluster
         self.journal.checker = cluster.checker
         for client in self.clients:
-            cluster.call_later(self.random.randint(0, 100_000), self._begin, client)
+            cluster.call_later(self.random.randint(0, 100_000), self._begin_transaction, client)
         cluster.call_later(self.random.randint(*TERM_US), self._close_term)
 
     def stop(self) -> None:
@@ -78,7 +78,7 @@ class RoomsLoad:
     def idle(self) -> bool:
         """Return whether no client is waiting and no rooms are on hold."""
         is_busy = any(client.command is not None for client in (*self.clients, self.registrar))
-        return not is_busy and nothing_held(self.cluster)
+        return not is_busy and has_no_held_rooms(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Check a reply to any attempt, and advance the client if it answers the outstanding command."""
@@ -89,7 +89,7 @@ class RoomsLoad:
         client = self.registrar if name == CLIENTS else self.clients[name]
         if client.number == number and client.command is not None and getattr(answer, "code", "") != commands.BUSY:
             client.target = node
-            self._advance(client, client.command, answer)
+            self._advance_transaction(client, client.command, answer)
 
     def check(self, cluster: SimulatedCluster) -> None:
         """Check the log, and every reply that clients received against it (I5, I9)."""
@@ -97,7 +97,7 @@ class RoomsLoad:
 
     # -- steps of a transaction
 
-    def _begin(self, client: SimulatedClient) -> None:
+    def _begin_transaction(self, client: SimulatedClient) -> None:
         if self.stopped:
             return
         rng = self.random
@@ -109,42 +109,46 @@ class RoomsLoad:
             term=rng.choice(self.terms), classrooms=rng.randint(1, 3), labs=rng.randint(0, 2),
             partial=rng.random() < 0.3, accept=self.one_round_trip and client.plan == "accept",
         )  # fmt: skip
-        self._ask(client, reserve)
+        self._issue_command(client, reserve)
 
-    def _ask(self, client: SimulatedClient, command: commands.Command) -> None:
+    def _issue_command(self, client: SimulatedClient, command: commands.Command) -> None:
         client.number += 1
         client.command = command
         self.commands += 1
-        self.journal.asked(command)
-        self._send(client)
+        self.journal.record_command(command)
+        self._send_attempt(client)
 
-    def _send(self, client: SimulatedClient) -> None:
+    def _send_attempt(self, client: SimulatedClient) -> None:
         client.attempt += 1
         self.cluster.request(client.target, (client.name, client.number, client.command), NAME, client.command)
-        self.cluster.call_later(self.random.randint(*RETRY_US), self._repeat, client, client.number, client.attempt)
+        self.cluster.call_later(
+            self.random.randint(*RETRY_US), self._retry_if_unanswered, client, client.number, client.attempt
+        )
 
-    def _repeat(self, client: SimulatedClient, number: int, attempt: int) -> None:
+    def _retry_if_unanswered(self, client: SimulatedClient, number: int, attempt: int) -> None:
         if (client.number, client.attempt) == (number, attempt) and client.command is not None:
             client.target = "b" if client.target == "a" else "a"
-            self._send(client)
+            self._send_attempt(client)
 
-    def _advance(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
+    def _advance_transaction(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
         """Send the transaction's next command, or schedule a new transaction."""
         if isinstance(answer, Proposal) and client.plan == "never":
-            return  # `_repeat` keeps retrying until the hold expires
+            return  # `_retry_if_unanswered` keeps retrying until the hold expires
         client.command = None
         if isinstance(command, CloseTerm):
             if answer.code == commands.UNKNOWN_TERM:  # an in-flight request may still open it: close it later
                 self.terms.insert(0, command.term)
             return
-        step = self._next_step(client, command, answer)
+        step = self._choose_next_command(client, command, answer)
         delay_us = self.random.randint(*THINK_US)
         if step is None:
-            self.cluster.call_later(delay_us, self._begin, client)
+            self.cluster.call_later(delay_us, self._begin_transaction, client)
         else:
-            self._ask(client, step)
+            self._issue_command(client, step)
 
-    def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
+    def _choose_next_command(
+        self, client: SimulatedClient, command: commands.Command, answer: Any
+    ) -> commands.Command | None:
         chance = self.random.random()
         match command, answer:
             case Reserve(), Proposal():
@@ -153,10 +157,10 @@ class RoomsLoad:
                 actor = f"faculty:{client.faculty_id}" if chance < 0.4 else REGISTRAR
                 return Release(command.transaction_id, client.faculty_id, actor, "the roof leaks")
             case ((Reserve() | Answer() | Release()), Result()) if chance < 0.7:
-                return self._repetition(command.transaction_id, client.faculty_id)
+                return self._random_follow_up_command(command.transaction_id, client.faculty_id)
         return None
 
-    def _repetition(self, transaction_id: str, faculty_id: int) -> commands.Command:
+    def _random_follow_up_command(self, transaction_id: str, faculty_id: int) -> commands.Command:
         """Return a follow-up to a finished transaction: a duplicate request, a conflicting one or a late answer."""
         original = self.journal.reserves[faculty_id, transaction_id]
         kind = self.random.randrange(3)
@@ -177,4 +181,4 @@ class RoomsLoad:
             if len(self.terms) < OPEN_TERMS:
                 self.terms.append(f"term-{self.terms_created}")
                 self.terms_created += 1
-            self._ask(self.registrar, CloseTerm(term, REGISTRAR))
+            self._issue_command(self.registrar, CloseTerm(term, REGISTRAR))

@@ -29,9 +29,9 @@ class ScheduleRun(NamedTuple):
     struck: tuple[int, ...]
 
     @property
-    def size(self) -> tuple[int, int]:
+    def fault_counts(self) -> tuple[int, int]:
         """The value that shrinking minimizes: (number of injected faults, number of nonzero fault rates)."""
-        return len(self.struck), len(_rates(self.schedule))
+        return len(self.struck), len(_nonzero_fault_rates(self.schedule))
 
 
 class ShrinkResult(NamedTuple):
@@ -42,7 +42,7 @@ class ShrinkResult(NamedTuple):
     runs: int
 
 
-def watch(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
+def run_with_trace(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
     """Run a schedule with tracing. If it fails, the last trace line is the violation."""
     trace: list[str] = []
     fault_numbers: list[int] = []
@@ -51,12 +51,12 @@ def watch(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
         try:
             run_schedule(schedule, trace, fault_numbers)
         except Exception as error:  # noqa: BLE001 - any exception is a finding
-            failure = ScheduleFailure.of(schedule, error)
+            failure = ScheduleFailure.from_error(schedule, error)
             trace.append(f"VIOLATION {failure.sentence}")
     return ScheduleRun(schedule, failure, tuple(trace), tuple(fault_numbers))
 
 
-def shrink(
+def shrink_schedule(
     schedule: SeededSchedule, mutant: str | None, runs_max: int = RUNS_MAX, seconds_max: float = SECONDS_MAX
 ) -> ShrinkResult:
     """Greedily find a schedule with fewer faults that violates the same invariant.
@@ -64,19 +64,19 @@ def shrink(
     Like ddmin (Zeller and Hildebrandt, TSE 2002), remove halves, then quarters, down to single faults. Stop after
     `runs_max` runs or `seconds_max` seconds. Raise `ValueError` if the schedule does not fail.
     """
-    original_run = watch(schedule, mutant)
+    original_run = run_with_trace(schedule, mutant)
     if original_run.failure is None:
         raise ValueError(f"cannot shrink {schedule}: it does not fail")
     search = _ShrinkSearch(
         original_run, original_run.failure.invariant, mutant, runs_max, time.monotonic() + seconds_max
     )
-    search.calm()
-    search.leave_out()
-    search.calm()
+    search.minimize_fault_rates()
+    search.minimize_faults()
+    search.minimize_fault_rates()
     return ShrinkResult(original_run, search.best, search.runs)
 
 
-def _rates(schedule: SeededSchedule) -> list[str]:
+def _nonzero_fault_rates(schedule: SeededSchedule) -> list[str]:
     """Return the names of the schedule's nonzero fault rates."""
     profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.calm)
     return [rate for rate in RATES if getattr(profile, rate) > 0]
@@ -93,49 +93,49 @@ class _ShrinkSearch:
         self._invariant = invariant
         self._mutant = mutant
         self._runs_max = runs_max
-        self._until_s = until_s
+        self._deadline_s = until_s
 
-    def calm(self) -> None:
+    def minimize_fault_rates(self) -> None:
         """Try to set all fault rates to zero at once, or else one at a time."""
-        rates = _rates(self.best.schedule)
-        if not self._calm(rates):
+        rates = _nonzero_fault_rates(self.best.schedule)
+        if not self._try_zeroing_rates(rates):
             for rate in rates:
-                self._calm([rate])
+                self._try_zeroing_rates([rate])
 
-    def _calm(self, rates: Sequence[str]) -> bool:
+    def _try_zeroing_rates(self, rates: Sequence[str]) -> bool:
         schedule = self.best.schedule
-        return bool(rates) and self._try_draws(schedule._replace(calm=schedule.calm.union(rates)))
+        return bool(rates) and self._try_with_random_draws(schedule._replace(calm=schedule.calm.union(rates)))
 
-    def leave_out(self) -> None:
+    def minimize_faults(self) -> None:
         """Remove runs of consecutive faults, halving their length, until every remaining fault is needed."""
         length = len(self.best.struck)
         while length:
-            has_removed = self._leave_out(length)
+            has_removed = self._try_removing_fault_runs(length)
             if length == 1 and not has_removed:
                 return
             length = max(1, length // 2)
 
-    def _leave_out(self, length: int) -> bool:
+    def _try_removing_fault_runs(self, length: int) -> bool:
         index, has_removed = 0, False
         while index < len(self.best.struck):
             schedule, faults = self.best.schedule, self.best.struck[index : index + length]
-            if self._try_draws(schedule._replace(without=schedule.without.union(faults))):
+            if self._try_with_random_draws(schedule._replace(without=schedule.without.union(faults))):
                 has_removed = True
             else:
                 index += length
         return has_removed
 
-    def _try_draws(self, schedule: SeededSchedule) -> bool:
+    def _try_with_random_draws(self, schedule: SeededSchedule) -> bool:
         draws = (self.best.schedule.draw, *range(DRAWS))
-        return any(self._try(schedule._replace(draw=draw)) for draw in dict.fromkeys(draws))
+        return any(self._try_schedule(schedule._replace(draw=draw)) for draw in dict.fromkeys(draws))
 
-    def _try(self, schedule: SeededSchedule) -> bool:
-        if self.runs >= self._runs_max or time.monotonic() >= self._until_s:
+    def _try_schedule(self, schedule: SeededSchedule) -> bool:
+        if self.runs >= self._runs_max or time.monotonic() >= self._deadline_s:
             return False
         self.runs += 1
-        candidate = watch(schedule, self._mutant)
+        candidate = run_with_trace(schedule, self._mutant)
         is_same_violation = candidate.failure is not None and candidate.failure.invariant == self._invariant
-        if not is_same_violation or candidate.size >= self.best.size:
+        if not is_same_violation or candidate.fault_counts >= self.best.fault_counts:
             return False
         self.best = candidate
         return True

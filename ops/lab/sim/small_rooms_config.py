@@ -46,17 +46,17 @@ CALENDARS = {
 """The dates of three terms in four. They overlap, and begin on a Monday, a Sunday and a Wednesday."""
 
 
-def machine() -> RoomsMachine:
+def small_state_machine() -> RoomsMachine:
     """Return the rooms state machine, configured with the small test catalog."""
     return RoomsMachine(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
-def machine_with_joined_rooms() -> RoomsMachine:
+def state_machine_with_joined_rooms() -> RoomsMachine:
     """Return the rooms state machine, configured with rooms that can be combined and terms that overlap."""
     return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS, calendars=CALENDARS)
 
 
-def nothing_held(cluster: SimulatedCluster) -> bool:
+def has_no_held_rooms(cluster: SimulatedCluster) -> bool:
     """Return whether no serving primary has rooms on hold for an unanswered proposal."""
     replicas = [cluster.nodes[name].replica for name in cluster.serving_primaries()]
     return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)

@@ -25,7 +25,7 @@ from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.operator_changes_load import OperatorChangesLoad
 from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
-from ops.lab.sim.small_rooms_config import machine, machine_with_joined_rooms
+from ops.lab.sim.small_rooms_config import small_state_machine, state_machine_with_joined_rooms
 from projections.chat.group_membership import GroupRegistry
 
 LEDGER = "ledger"
@@ -37,10 +37,10 @@ CHAT = "chat"
 
 LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
     LEDGER: (lambda: (Ledger(),), LedgerLoad),
-    ROOMS: (lambda: (machine(),), RoomsLoad),
-    FACULTIES: (lambda: (machine(),), EndToEndLoad),
-    TERMS: (lambda: (machine_with_joined_rooms(),), OperatorChangesLoad),
-    DIRECTORY: (lambda: (machine(),), DirectoryLoad),
+    ROOMS: (lambda: (small_state_machine(),), RoomsLoad),
+    FACULTIES: (lambda: (small_state_machine(),), EndToEndLoad),
+    TERMS: (lambda: (state_machine_with_joined_rooms(),), OperatorChangesLoad),
+    DIRECTORY: (lambda: (small_state_machine(),), DirectoryLoad),
     CHAT: (lambda: (GroupRegistry(),), ChatLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""
@@ -72,7 +72,7 @@ class SeededSchedule(NamedTuple):
     def __str__(self) -> str:
         return f"seed {self.seed} of {self.load}{' with one round trip' if self.one_round_trip else ''}"
 
-    def options(self) -> str:
+    def command_line_options(self) -> str:
         """Return the `aulario sim` options that run this schedule."""
         without_option = f" --without {','.join(map(str, sorted(self.without)))}" if self.without else ""
         calm_option = f" --calm {','.join(sorted(self.calm))}" if self.calm else ""
@@ -92,7 +92,7 @@ class ScheduleFailure(NamedTuple):
     sentence: str
 
     @classmethod
-    def of(cls, schedule: SeededSchedule | str, error: Exception) -> ScheduleFailure:
+    def from_error(cls, schedule: SeededSchedule | str, error: Exception) -> ScheduleFailure:
         """Build a failure from the exception that a schedule raised."""
         if isinstance(error, InvariantViolation):
             return cls(schedule, error.name, str(error))
@@ -102,9 +102,9 @@ class ScheduleFailure(NamedTuple):
         schedule_name = f"directed schedule {self.where!r}" if isinstance(self.where, str) else str(self.where)
         return f"{schedule_name}: {self.sentence}"
 
-    def replay(self, mutant: str | None) -> str:
+    def replay_command(self, mutant: str | None) -> str:
         """Return the command that reproduces this failure and shows the steps leading to it."""
-        options = "--seeds 0" if isinstance(self.where, str) else f"{self.where.options()} --trace"
+        options = "--seeds 0" if isinstance(self.where, str) else f"{self.where.command_line_options()} --trace"
         return f"aulario sim {options}" + (f' --mutant "{mutant}"' if mutant else "")
 
 
@@ -156,12 +156,14 @@ def run_schedules(schedules: Sequence[SeededSchedule], mutant: str | None = None
             try:
                 result = run_schedule(schedule)
             except Exception as error:  # noqa: BLE001 - any exception is a finding
-                return totals._replace(failure=ScheduleFailure.of(schedule, error))
+                return totals._replace(failure=ScheduleFailure.from_error(schedule, error))
             totals += SuiteTotals(1, result.commands, result.faults, result.counts, result.coverage, None)
     return totals
 
 
-def chunks(loads: Sequence[str], seeds: range, *, one_round_trip: bool = False) -> Iterator[list[SeededSchedule]]:
+def schedule_chunks(
+    loads: Sequence[str], seeds: range, *, one_round_trip: bool = False
+) -> Iterator[list[SeededSchedule]]:
     """Yield the schedules for every seed and workload, in order, in chunks sized for a worker process."""
     for start in range(0, len(seeds), SEEDS_PER_TASK):
         chunk = seeds[start : start + SEEDS_PER_TASK]
@@ -173,15 +175,15 @@ def run_parallel(
 ) -> Iterator[SuiteTotals]:
     """Run every workload at every seed in `pool`, yielding running totals until the first failure."""
     totals = NOTHING
-    tasks = ((chunk, mutant) for chunk in chunks(loads, seeds, one_round_trip=one_round_trip))
-    for chunk_totals in pool.in_order(run_schedules, tasks):
+    tasks = ((chunk, mutant) for chunk in schedule_chunks(loads, seeds, one_round_trip=one_round_trip))
+    for chunk_totals in pool.map_in_order(run_schedules, tasks):
         totals += chunk_totals
         yield totals
         if totals.failure is not None:
             return
 
 
-def run_directed(mutant: str | None = None) -> list[ScheduleFailure]:
+def run_directed_schedules(mutant: str | None = None) -> list[ScheduleFailure]:
     """Run all hand-written (directed) schedules and return their failures."""
     failures = []
     with apply_mutant(MUTANTS[mutant] if mutant else None):
@@ -189,5 +191,5 @@ def run_directed(mutant: str | None = None) -> list[ScheduleFailure]:
             try:
                 play(script)
             except Exception as error:  # noqa: BLE001 - any exception is a finding
-                failures.append(ScheduleFailure.of(name, error))
+                failures.append(ScheduleFailure.from_error(name, error))
     return failures

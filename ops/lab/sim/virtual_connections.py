@@ -18,11 +18,11 @@ class VirtualConnections:
 
     def __init__(self, cluster: SimulatedCluster) -> None:
         self._cluster = cluster
-        self._last_us: dict[tuple[str, str, bytes], int] = {}
+        self._last_delivery_us: dict[tuple[str, str, bytes], int] = {}
 
     def send(self, sender: str, receiver: str, deliver: Callable[..., None], *arguments: Any) -> None:
         """Send a message over a one-time connection, with no ordering guarantee."""
-        delay_us = self._transit_us(sender, receiver)
+        delay_us = self._draw_delay_us(sender, receiver)
         if delay_us is not None:
             self._cluster.call_later(delay_us, deliver, *arguments)
 
@@ -30,15 +30,17 @@ class VirtualConnections:
         self, sender: str, receiver: str, stream: bytes, deliver: Callable[..., None], *arguments: Any
     ) -> None:
         """Send a message over the persistent connection `stream`, preserving its order."""
-        delay_us = self._transit_us(sender, receiver)
+        delay_us = self._draw_delay_us(sender, receiver)
         if delay_us is None:
             return
         connection = sender, receiver, stream
         now_us = self._cluster.now_us
-        arrives_us = self._last_us[connection] = max(now_us + delay_us, self._last_us.get(connection, 0))
+        arrives_us = self._last_delivery_us[connection] = max(
+            now_us + delay_us, self._last_delivery_us.get(connection, 0)
+        )
         self._cluster.call_later(arrives_us - now_us, deliver, *arguments)
 
-    def _transit_us(self, sender: str, receiver: str) -> int | None:
+    def _draw_delay_us(self, sender: str, receiver: str) -> int | None:
         cluster = self._cluster
         if (sender, receiver) in cluster.cuts:
             cluster.counts["cut off"] += 1

@@ -23,11 +23,11 @@ class VirtualDealerUplink(PersistentConnections):
     def __init__(self, name: str, send: Send) -> None:
         super().__init__()
         self._route = name.encode()
-        self._send = send
+        self._send_payload = send
 
     def send(self, server: str, payload: bytes) -> bool:
         """Send a payload. Return False if the socket's queue is full."""
-        return self._send(server, self._route, payload)
+        return self._send_payload(server, self._route, payload)
 
     def flush(self) -> None:
         """Mark all sockets as writable again and send the queued messages.
@@ -37,11 +37,11 @@ class VirtualDealerUplink(PersistentConnections):
         self.full.clear()
         super().flush()
 
-    def takes(self, route: bytes) -> bool:
+    def accept_reply_on(self, route: bytes) -> bool:
         """Return whether a payload that arrives on `route` should be accepted."""
         return route == self._route
 
-    def close_unless(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
+    def close_unless_waiting(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
         """Do nothing: the connection stays open after a reply."""
 
 
@@ -51,7 +51,7 @@ class VirtualReqUplink(PerRequestConnections[bytes]):
     def __init__(self, name: str, send: Send) -> None:
         super().__init__(CONNECTIONS_MAX)
         self._name = name
-        self._send = send
+        self._send_payload = send
         self._connections_opened = 0
 
     def send(self, transaction_id: str, server: str, connection: bytes | None, payload: bytes) -> bytes | None:
@@ -59,24 +59,24 @@ class VirtualReqUplink(PerRequestConnections[bytes]):
         if connection is None:
             self._connections_opened += 1
             connection = f"{self._name}, connection {self._connections_opened}".encode()
-        return connection if self._send(server, connection, payload) else None
+        return connection if self._send_payload(server, connection, payload) else None
 
-    def hang_up(self, connection: bytes) -> None:
-        """Do nothing: `takes` rejects later payloads on a closed connection."""
+    def close_connection(self, connection: bytes) -> None:
+        """Do nothing: `accept_reply_on` rejects later payloads on a closed connection."""
 
-    def takes(self, route: bytes) -> bool:
+    def accept_reply_on(self, route: bytes) -> bool:
         """Return whether a reply is expected on `route`, and mark it as received if so."""
-        transaction_id = self._transaction_of(route)
+        transaction_id = self._transaction_for_route(route)
         if transaction_id is None or not self._connections[transaction_id].awaits_reply:
             return False
         self.on_answer(transaction_id)
         return True
 
-    def close_unless(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
+    def close_unless_waiting(self, route: bytes, waits_for: Callable[[str], bool]) -> None:
         """Close the connection `route` unless its transaction is still waiting for a reply."""
-        transaction_id = self._transaction_of(route)
+        transaction_id = self._transaction_for_route(route)
         if transaction_id is not None and not waits_for(transaction_id):
             self.abandon(transaction_id)
 
-    def _transaction_of(self, route: bytes) -> str | None:
+    def _transaction_for_route(self, route: bytes) -> str | None:
         return next((key for key, connection in self._connections.items() if connection.handle == route), None)

@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
-from nodes.rooms.clients.interrupts import only_while_waiting
+from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from ops.lab.report.load_driver import LoadDriver
@@ -25,46 +25,46 @@ class TourClient:
     """A client that acts as the cluster's operator, its faculties and their programs."""
 
     def __init__(self, driver: LoadDriver) -> None:
-        self._driver = driver
+        self._load_driver = driver
         self._config = driver.config
 
-    def load_term(self, term: InventedTerm) -> int:
+    def populate_term(self, term: InventedTerm) -> int:
         """Open the term and fill it. Return the number of the closure's event. Raise `CommandExit` on failure."""
-        self._change_term(term.dates_request())
+        self._send_term_change(term.dates_request())
         self._request_sections(term.sections, expected_status=ACCEPTED)
-        self._request_sections([term.late_section()], expected_status=DENIED)
-        self._change_term(term.cancellation_request())
-        return self._change_term(term.closure_request())
+        self._request_sections([term.section_to_be_denied()], expected_status=DENIED)
+        self._send_term_change(term.cancellation_request())
+        return self._send_term_change(term.closure_request())
 
     def send(self, faculty_id: int, message: ProgramRequest | Reserve | ReleaseRequest) -> None:
         """Send a message of a faculty or its program, and wait for the reply or a timeout. Replies are not kept."""
-        config, sockets = self._config, self._driver.sockets
+        config, sockets = self._config, self._load_driver.sockets
         if isinstance(message, ProgramRequest):
             security = security_of(config, principals.program(faculty_id))
             endpoint = config.faculty(faculty_id).endpoint
             ask_faculty(message, faculty_id, endpoint, config.timing.answer_ms, security, sockets)
         else:
-            with only_while_waiting():
+            with defer_interrupts():
                 ask_primary(config, message, principals.faculty(faculty_id), sockets)
 
     def _request_sections(self, sections: Sequence[Section], expected_status: str) -> None:
         """Request rooms concurrently. The order does not matter, because every section names its planned room."""
         requests = [RequestToSend(self._config.faculty(item.faculty_id), item.to_request()) for item in sections]
-        with only_while_waiting():
-            results = self._driver.ask(requests, IN_FLIGHT_MAX)
+        with defer_interrupts():
+            results = self._load_driver.send_requests(requests, IN_FLIGHT_MAX)
         for result in results:
             if result.status != expected_status:
-                raise _load_error(f"the result for {result.program} is {result.status}")
+                raise _term_loading_error(f"the result for {result.program} is {result.status}")
 
-    def _change_term(self, request: DatesRequest | PlacementsRequest) -> int:
-        with only_while_waiting():
-            reply, _ = ask_primary(self._config, request, OPERATOR, self._driver.sockets)
+    def _send_term_change(self, request: DatesRequest | PlacementsRequest) -> int:
+        with defer_interrupts():
+            reply, _ = ask_primary(self._config, request, OPERATOR, self._load_driver.sockets)
         if isinstance(reply, Res):
-            raise _load_error(reply.reason or reply.status)
+            raise _term_loading_error(reply.reason or reply.status)
         assert reply.receipt is not None, "every request changes the term"
         return reply.receipt.seq
 
 
-def _load_error(reason: str) -> CommandExit:
+def _term_loading_error(reason: str) -> CommandExit:
     remedy = "on a slow machine, set AULARIO_TIMING_PROFILE=slow"
     return CommandExit(f"could not fill the invented term: {reason}; {remedy}", UNREACHABLE)

@@ -20,10 +20,10 @@ from nodes.rooms.catalog_file import catalog_text
 from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, listen_option
 from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
-from ops.cluster.status_polling import observe, unreadiness
-from ops.config.directory import prepare
-from ops.lab.report.load_driver import opened_stage
-from ops.lab.scratch_directory import free_base_port, new_cluster_directory
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.config.directory import prepare_cluster
+from ops.lab.report.load_driver import open_load_driver
+from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.lab.tour.client import TourClient
 from ops.lab.tour.term import InventedTerm, campus_rooms
 from ops.lab.tour.traffic import BOOKINGS_KEPT, Traffic
@@ -32,7 +32,7 @@ from ops.launch.console import print_event
 from ops.launch.event_monitor import EventMonitor
 from ops.launch.up import start_metrics, start_prometheus, start_web, supervise
 from ops.terminal.options import DIRECTORY
-from ops.terminal.time_zone import show_times_in, today
+from ops.terminal.time_zone import set_display_zone, today
 
 REQUEST_EVERY_S: Final = 2.0
 FIRST_KILL_AFTER_S: Final = 20.0
@@ -62,33 +62,33 @@ def tour(
       aulario tour
       aulario tour --dir kept-tour
     """
-    _drop_cluster_variables()
+    _unset_cluster_variables()
     interrupt_on_signals()
     with new_cluster_directory("tour", directory, keep=False) as cluster_dir:
         click.echo("Starting a cluster and filling an invented term...", err=True)
-        base_port = None if default_ports else free_base_port()
+        base_port = None if default_ports else find_free_base_port()
         rooms = catalog_text(campus_rooms())
-        config = prepare(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
-        show_times_in(config.time_zone)
+        config = prepare_cluster(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
+        set_display_zone(config.time_zone)
         term = InventedTerm(config.term, today())
         with running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster:
             start_web(cluster, cluster_dir, web_listen)  # before ZeroMQ starts threads, which rule out a quick fork
-            with opened_stage(cluster) as driver:
+            with open_load_driver(cluster) as driver:
                 client = TourClient(driver)
-                closure_seq = client.load_term(term)
+                closure_seq = client.populate_term(term)
                 if metrics_listen is not None:
                     start_metrics(cluster, cluster_dir, metrics_listen, chat=False)
                 elif shutil.which(PROMETHEUS):
                     start_prometheus(cluster, cluster_dir, chat=False)
                 activity = _Activity(cluster, client, term)
                 activity.start()
-                monitor = EventMonitor(observe(config))
+                monitor = EventMonitor(fetch_cluster_status(config))
                 with suppress(KeyboardInterrupt):
                     print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
-                    supervise(cluster, cluster_dir, [monitor], restart=True, on_turn=activity.turn)
+                    supervise(cluster, cluster_dir, [monitor], restart=True, on_turn=activity.run_due_actions)
 
 
-def _drop_cluster_variables() -> None:
+def _unset_cluster_variables() -> None:
     """Ignore variables that describe the user's own cluster. AULARIO_KEYS, for one, would share its keys."""
     for name in list(os.environ):
         if name.startswith(ENVIRONMENT_PREFIX) and not name.startswith(KEPT_VARIABLES):
@@ -112,7 +112,7 @@ class _Activity:
             self._send_traffic()
         self._next_kill_s = time.monotonic() + FIRST_KILL_AFTER_S
 
-    def turn(self) -> None:
+    def run_due_actions(self) -> None:
         now_s = time.monotonic()
         if now_s >= self._next_request_s:
             self._next_request_s = now_s + REQUEST_EVERY_S
@@ -127,8 +127,8 @@ class _Activity:
 
     def _kill_primary(self) -> bool:
         """Kill the primary, unless no backup is ready to take over. Return whether it was killed."""
-        status = observe(self._cluster.config)
-        if unreadiness(status) is not None:
+        status = fetch_cluster_status(self._cluster.config)
+        if why_cluster_not_ready(status) is not None:
             return False
         primary = next(server for server in status["servers"] if server["active"])
         print_event(f"tour: killing the primary, server {primary['name']}", None)

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
 from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import LAB, Room
-from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 
 WEEKS: Final = 16
@@ -68,7 +68,7 @@ class InventedTerm:
         term_break = str(monday), str(monday + timedelta(days=6)), "Semana de receso"
         return DatesRequest("dates", self.name, str(self.first), str(self.last), (term_break,))
 
-    def late_section(self) -> Section:
+    def section_to_be_denied(self) -> Section:
         """Return a section that is denied: it only fits the auditorium, which another section has at that time."""
         in_auditorium = [section for section in self.sections if section.room.id == AUDITORIUM]
         rival = next(filter(self._meets_today, in_auditorium))
@@ -107,7 +107,7 @@ class InventedTerm:
 def campus_rooms() -> list[Room]:
     rooms: list[Room] = []
     for group in _read_room_groups():
-        rooms += _rooms_in(group)
+        rooms += _rooms_in_group(group)
     return rooms
 
 
@@ -116,7 +116,7 @@ def _read_room_groups() -> list[Mapping[str, Any]]:
     return list(tomllib.loads(text)["groups"])
 
 
-def _rooms_in(group: Mapping[str, Any]) -> Iterator[Room]:
+def _rooms_in_group(group: Mapping[str, Any]) -> Iterator[Room]:
     for name, seats in group["rooms"].items():
         yield Room(name, group["kind"], group["building"], seats, tuple(group["labels"]))
 
@@ -129,19 +129,19 @@ def _plan_sections() -> Iterator[Section]:
         courses = [(int(faculty_id), name) for faculty_id, names in group["courses"].items() for name in names]
         if not courses:
             continue
-        for room in _rooms_in(group):
-            for days, times in _draw_time_slots(rng):
+        for room in _rooms_in_group(group):
+            for days, times in _random_time_slots(rng):
                 faculty_id, course = rng.choice(courses)
                 section_counts[course] += 1
                 requirements = Requirements(
                     seats=rng.randint(room.seats * 2 // 3, room.seats),
-                    hours=hours_of(f"{day} {times}" for day in days),
+                    hours=parse_meeting_times(f"{day} {times}" for day in days),
                     group=f"{section_counts[course]:02}",
                 )
                 yield Section(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, requirements)
 
 
-def _draw_time_slots(rng: random.Random) -> Iterator[tuple[tuple[str, ...], str]]:
+def _random_time_slots(rng: random.Random) -> Iterator[tuple[tuple[str, ...], str]]:
     for days, slots in TIME_SLOTS.items():
         for times in rng.sample(slots, round(OCCUPANCY * len(slots))):
             yield days, times

@@ -11,7 +11,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
-from ops.rooms.services.server_requests import hold_request
+from ops.rooms.services.server_requests import build_hold_request
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.requirements import Requirements
 
@@ -34,12 +34,12 @@ class Traffic:
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
         self._faculties = config.faculties  # faculties that an import adds later have no programs
-        self._numbers = count(1)
-        self._releases: deque[ReleaseRequest | None] = deque()
+        self._request_numbers = count(1)
+        self._pending_releases: deque[ReleaseRequest | None] = deque()
 
     def next_messages(self, day: date) -> list[tuple[int, ProgramRequest | Reserve | ReleaseRequest]]:
         """Return a request for a room on `day` and the release of the oldest booking, each with its faculty's id."""
-        number = next(self._numbers)
+        number = next(self._request_numbers)
         faculty = self._faculties[number % len(self._faculties)]
         program_id, program = random.choice(list(faculty.programs.items()))
         start_hour = START_HOURS[number % len(START_HOURS)]
@@ -55,12 +55,12 @@ class Traffic:
         messages: list[tuple[int, ProgramRequest | Reserve | ReleaseRequest]] = []
         if number % ABANDON_EVERY == 0:
             # A real faculty always answers a proposal, so this request goes straight to the servers.
-            hold = hold_request(self._config, faculty.id, int(program_id), request)
+            hold = build_hold_request(self._config, faculty.id, int(program_id), request)
             messages.append((faculty.id, hold._replace(hold_ms=None)))
-            self._releases.append(None)
+            self._pending_releases.append(None)
         else:
             messages.append((faculty.id, request))
-            self._releases.append(ReleaseRequest(transaction_id, faculty.id, "Ya no se necesita"))
-        if len(self._releases) > BOOKINGS_KEPT and (release := self._releases.popleft()):
+            self._pending_releases.append(ReleaseRequest(transaction_id, faculty.id, "Ya no se necesita"))
+        if len(self._pending_releases) > BOOKINGS_KEPT and (release := self._pending_releases.popleft()):
             messages.append((release.faculty_id, release))
         return messages

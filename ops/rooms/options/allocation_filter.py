@@ -45,7 +45,7 @@ class AllocationFilter(NamedTuple):
     whole_term: bool = False
     person: str | None = None
 
-    def first_day(self, history: RequestHistory, log_point: LogPoint | None) -> date | None:
+    def first_day_to_show(self, history: RequestHistory, log_point: LogPoint | None) -> date | None:
         """Return the day from which to describe running terms, or None for the whole term."""
         return None if self.whole_term else viewed_day(history, log_point)
 
@@ -60,42 +60,44 @@ class AllocationFilter(NamedTuple):
         if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
             raise CommandExit(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
-        newest_first = chain.from_iterable(map(AllocationHistory(history).of, reversed(history.terms)))
+        newest_first = chain.from_iterable(map(AllocationHistory(history).allocations_in, reversed(history.terms)))
         if is_name and not any(map(self._has_program, newest_first)):
             raise CommandExit(f"no program {self.program} has had rooms {scope}", USAGE)
         if self.person is not None and not events_of_person(history, self.person):
             raise CommandExit(f"the log names no person or token {self.person} {scope}", USAGE)
 
-    def allocations(self, history: RequestHistory, today: date | None = None) -> Iterator[Allocation]:
-        allocations = self._allocations_of_anyone(history, today)
+    def select_allocations(self, history: RequestHistory, today: date | None = None) -> Iterator[Allocation]:
+        allocations = self._select_ignoring_person(history, today)
         if self.person is None:
             return allocations
         requests = requests_of_events(history, events_of_person(history, self.person))
         return (allocation for allocation in allocations if allocation.request in requests)
 
-    def _allocations_of_anyone(self, history: RequestHistory, today: date | None) -> Iterator[Allocation]:
+    def _select_ignoring_person(self, history: RequestHistory, today: date | None) -> Iterator[Allocation]:
         query = AllocationHistory(history, today)
-        for term in self._terms(history):
+        for term in self._selected_terms(history):
             if not self.include_ended and history.terms[term].closed_seq is not None:
                 continue  # closing a term ends all its allocations
             if self.include_ended and self.room is not None:
                 yield from filter(self._matches, query.room_history(term, self.room))
                 continue
-            for allocation in query.of(term, self.room):
+            for allocation in query.allocations_in(term, self.room):
                 if (self.include_ended or allocation.state == CONFIRMED) and self._matches(allocation):
                     yield allocation
 
-    def changes(self, history: RequestHistory, since_seq: int, today: date | None = None) -> Iterator[AllocationChange]:
+    def select_changes(
+        self, history: RequestHistory, since_seq: int, today: date | None = None
+    ) -> Iterator[AllocationChange]:
         query = AllocationHistory(history, today)
         own_events = None if self.person is None else events_of_person(history, self.person)
         # A net change has one author, so it would hide a person's step behind a later step of someone else.
         every_step = self.include_ended or own_events is not None
-        for term in self._terms(history):
+        for term in self._selected_terms(history):
             for change in query.changes(term, since_seq, self.room, every_step=every_step):
                 if (own_events is None or change.changed_seq in own_events) and self._matches(change.allocation):
                     yield change
 
-    def _terms(self, history: RequestHistory) -> list[str]:
+    def _selected_terms(self, history: RequestHistory) -> list[str]:
         return list(history.terms) if self.term is None else [self.term]
 
     def _matches(self, allocation: Allocation) -> bool:
@@ -116,14 +118,14 @@ class AllocationFilter(NamedTuple):
         }
 
 
-def filter_options(command: Command) -> Command:
+def add_filter_options(command: Command) -> Command:
     """Add the filter options to a command, passed together as the parameter `selected`."""
 
-    def run(*arguments: Any, **options: Any) -> Any:
+    def call_with_filter(*arguments: Any, **options: Any) -> Any:
         allocation_filter = AllocationFilter._make(map(options.pop, AllocationFilter._fields))
         return command(*arguments, selected=allocation_filter, **options)
 
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_with_filter, command)
     for option in reversed(_OPTIONS):
         wrapper = option(wrapper)
     return wrapper  # type: ignore[no-any-return]

@@ -9,39 +9,39 @@ from datetime import date
 
 import click
 
-from ops.rooms.options.meeting_times import hours_typed
+from ops.rooms.options.meeting_times import parse_hours_option
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.wrapping import echo
-from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, clock, in_weeks
+from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, format_time_of_day, restrict_to_weeks
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
-def times_typed(times_text: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
+def parse_times_option(times_text: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
     """Parse `--when` into the format of `Requirements.times`, and print its interpretation to stderr.
 
     Dates are looked up in the term's calendar, which needs a log on this machine. Raise UsageError or CommandExit.
     """
     if times_text is None:
         return ()
-    if not _names_dates(times_text, weeks):
-        return in_weeks(hours_typed(times_text, weeks), weeks)
+    if not _contains_dates(times_text, weeks):
+        return restrict_to_weeks(parse_hours_option(times_text, weeks), weeks)
     from ops.rooms.options.term_dates import read_calendar
 
     calendar = read_calendar(cluster, term)
     return resolve_dates(Requirements(dates=_parse_dates(times_text, calendar, needs_calendar=True)), calendar).times
 
 
-def dates_typed(
+def parse_dates_option(
     times_text: str, weeks: Weeks, calendar: Callable[[], TermCalendar | None]
 ) -> tuple[tuple[DatedSpan, ...], TermCalendar | None]:
     """Parse the dates in `--when`, and return them with the term's calendar. Return no dates for weekly times.
 
     If `calendar` raises CommandExit, because this machine has no log, the dates must include their years.
     """
-    if not _names_dates(times_text, weeks):
+    if not _contains_dates(times_text, weeks):
         return (), None
     try:
         term_calendar = calendar()
@@ -52,15 +52,15 @@ def dates_typed(
     return _parse_dates(times_text, term_calendar, needs_calendar=True), term_calendar
 
 
-def _names_dates(times_text: str, weeks: Weeks) -> bool:
+def _contains_dates(times_text: str, weeks: Weeks) -> bool:
     from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 
     with suppress(TimeParseError):
         if MeetingTimeParser([times_text]).read(times_text):
             return False  # the common case does not need the date parser, which is slow to import
-    from nodes.imports.single_date import names_date
+    from nodes.imports.single_date import has_dated_meetings
 
-    has_dates = names_date(times_text)
+    has_dates = has_dated_meetings(times_text)
     if has_dates and weeks:
         raise click.UsageError("--weeks cannot be combined with a date in --when")
     return has_dates
@@ -69,13 +69,15 @@ def _names_dates(times_text: str, weeks: Weeks) -> bool:
 def _parse_dates(times_text: str, calendar: TermCalendar | None, *, needs_calendar: bool) -> tuple[DatedSpan, ...]:
     from nodes.imports.single_date import UnbookableDate, parse_dates
 
-    with _usage_errors(times_text):
+    with _convert_to_usage_errors(times_text):
         if calendar is None and needs_calendar:
             raise UnbookableDate("undated_term")
         dates = parse_dates(times_text, calendar)
     day = date.fromisoformat(dates[0][0])
     if str(day) == dates[-1][0]:
-        times = ", ".join(f"{DAYS[day.weekday()]} {clock(start)}-{clock(end)}" for _, start, end in dates)
+        times = ", ".join(
+            f"{DAYS[day.weekday()]} {format_time_of_day(start)}-{format_time_of_day(end)}" for _, start, end in dates
+        )
         click.echo(f"one date     {day}, {times}", err=True)
     else:
         echo(f"{len(dates)} meetings: {', '.join(map(dated_span_text, dates))}", err=True)
@@ -83,15 +85,15 @@ def _parse_dates(times_text: str, calendar: TermCalendar | None, *, needs_calend
 
 
 @contextmanager
-def _usage_errors(times_text: str) -> Iterator[None]:
+def _convert_to_usage_errors(times_text: str) -> Iterator[None]:
     from nodes.imports.single_date import UnbookableDate
     from nodes.imports.time_parser import TimeParseError
-    from ops.text.translations import texts_of
+    from ops.text.translations import get_translations
 
     try:
         yield
     except TimeParseError as error:
         raise click.UsageError(f"--when {times_text}: {error}") from None
     except UnbookableDate as error:
-        problem = texts_of("en")(f"single_date.{error.code}", **error.values)
+        problem = get_translations("en")(f"single_date.{error.code}", **error.values)
         raise click.UsageError(f"--when {times_text}: {problem}") from None

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, TypeVar
 
 import click
 
-from ops.rooms.options.meeting_times import hours_typed
+from ops.rooms.options.meeting_times import parse_hours_option
 from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope
 from ops.terminal.options import DATE, pasteable_option
 
@@ -25,14 +25,14 @@ class ScopeOptions(NamedTuple):
     is_whole_term: bool = False
     during: str | None = None
 
-    def scope(self) -> CorrectionScope:
+    def to_scope(self) -> CorrectionScope:
         """Raise click.UsageError if the options conflict. The configuration, with its time zone, must be loaded."""
         if self.day and (self.first or self.last):
             raise click.UsageError("--on cannot be combined with --from or --until")
         first, last = self.day or self.first, self.day or self.last
         if self.is_whole_term and first:
             raise click.UsageError("--whole-term cannot be combined with --from or --on")
-        hours = hours_typed(self.during, option="--during", is_quiet=first is not None)
+        hours = parse_hours_option(self.during, option="--during", is_quiet=first is not None)
         default = WHOLE_TERM if self.is_whole_term else CorrectionScope.from_now()
         return default._replace(first=first, last=last, hours=hours)
 
@@ -46,17 +46,17 @@ class ScopeOptions(NamedTuple):
 def option_group(name: str, group: Any, *options: Callable[[Any], Any]) -> Callable[[F], F]:
     """Return a decorator that adds options to a command, which receives them as one tuple of the class `group`."""
 
-    def decorate(command: F) -> F:
-        def run(*arguments: Any, **keywords: Any) -> None:
+    def add_options(command: F) -> F:
+        def call_with_option_group(*arguments: Any, **keywords: Any) -> None:
             values = group(*(keywords.pop(field) for field in group._fields))
             command(*arguments, **keywords, **{name: values})
 
-        wrapper: Any = update_wrapper(run, command)
+        wrapper: Any = update_wrapper(call_with_option_group, command)
         for option in reversed(options):
             wrapper = option(wrapper)
         return wrapper  # type: ignore[no-any-return]
 
-    return decorate
+    return add_options
 
 
 def _date_option(flag: str, name: str, help_text: str) -> Callable[[Any], Any]:

@@ -8,9 +8,9 @@ from dataclasses import replace
 import click
 
 from nodes.config.cluster import ClusterConfig
-from ops.config.directory import is_cluster
-from ops.log.backup_directory import ROOMS, backup_containing
-from ops.rooms.services.logged_settings import settings_in
+from ops.config.directory import is_cluster_directory
+from ops.log.backup_directory import ROOMS, find_backup_of_log
+from ops.rooms.services.logged_settings import logged_settings_from_history
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from projections.rooms.history.store import RequestHistory
@@ -18,17 +18,21 @@ from projections.rooms.history.store import RequestHistory
 term_option = click.option("--term", type=NAME, help="The term (default: the current one, or the log's only term).")
 
 
-def config_of_log(cluster: ClusterOptions, history: RequestHistory | None = None) -> ClusterConfig | None:
+def find_config_for_log(cluster: ClusterOptions, history: RequestHistory | None = None) -> ClusterConfig | None:
     """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory.
 
     It includes the current term and added faculties of `history`.
     """
-    if cluster.data_dir is not None and cluster.config_file is None and not is_cluster(cluster.directory.absolute()):
+    if (
+        cluster.data_dir is not None
+        and cluster.config_file is None
+        and not is_cluster_directory(cluster.directory.absolute())
+    ):
         return None
-    config = cluster.configuration()
+    config = cluster.load_configuration()
     if history is not None:
-        config = replace(config, logged=settings_in(history))
-    if config.catalog is not None and cluster.data_dir and (backup := backup_containing(cluster.data_dir)):
+        config = replace(config, logged=logged_settings_from_history(history))
+    if config.catalog is not None and cluster.data_dir and (backup := find_backup_of_log(cluster.data_dir)):
         return replace(config, catalog=backup / ROOMS)
     return config
 
@@ -38,9 +42,9 @@ def default_term(cluster: ClusterOptions, history: RequestHistory) -> str:
 
     Raise CommandExit if that is ambiguous.
     """
-    if (config := config_of_log(cluster, history)) is not None:
+    if (config := find_config_for_log(cluster, history)) is not None:
         return config.current_term
-    if chosen_term := settings_in(history).term:
+    if chosen_term := logged_settings_from_history(history).term:
         return chosen_term
     terms = history.terms
     if not terms:

@@ -11,19 +11,19 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import DURATION_OPTION, WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import read_content
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
-from ops.config.directory import FACULTIES, is_cluster
-from ops.config.sample_faculties import faculty_names
+from ops.config.directory import FACULTIES, is_cluster_directory
+from ops.config.sample_faculties import sample_faculty_names
 from ops.rooms.services.logged_settings import current_configuration
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, columns_option, sheet_option
-from ops.terminal.output import count, print_table, printable
+from ops.terminal.output import format_count, print_table, printable_text
 from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
 
@@ -46,7 +46,7 @@ _REMEDIES: Final = {
 }
 
 
-def _kind(value: str) -> tuple[str, str]:
+def _parse_kind_option(value: str) -> tuple[str, str]:
     """Parse `--kind TYPE=KIND`, which classifies a file's room type as, say, a lab. Raise click.BadParameter."""
     type_name, _, kind = value.rpartition("=")
     if not type_name.strip() or kind not in (*KINDS, LEFT_OUT):
@@ -59,7 +59,7 @@ def room_list_options(command: Command) -> Command:
     kind_option = click.option(
         "--kind",
         "kinds",
-        type=_kind,
+        type=_parse_kind_option,
         multiple=True,
         metavar="TYPE=KIND",
         help="Treat rooms of this TYPE as classroom or lab, or skip them with -. May be repeated.",
@@ -67,7 +67,7 @@ def room_list_options(command: Command) -> Command:
     return columns_option(sheet_option(kind_option(command)))
 
 
-def rooms_in(
+def read_room_file(
     path: Path,
     columns: str | None,
     kinds: Iterable[tuple[str, str]],
@@ -78,24 +78,26 @@ def rooms_in(
 ) -> RoomImport:
     """Read a room file, in which rooms may be reserved for `faculties`. Raise CommandExit if it cannot be parsed."""
     read = partial(read_rooms, columns=columns, kinds=dict(kinds), sheets=sheets, faculties=faculties)
-    return read_list(path, read, ask=ask)
+    return read_import_file(path, read, ask=ask)
 
 
-def faculties_of(directory: Path, config_file: Path | None = None, number: int | None = None) -> Mapping[int, str]:
+def load_faculty_names(
+    directory: Path, config_file: Path | None = None, number: int | None = None
+) -> Mapping[int, str]:
     """Return a cluster's faculty names by id. Raise ConfigError.
 
     If there is no cluster, return the names that a new one with `number` faculties would have.
     """
-    if config_file is not None or is_cluster(directory.absolute()):
+    if config_file is not None or is_cluster_directory(directory.absolute()):
         config = current_configuration(ClusterOptions(directory, config_file))
     else:
-        config = one_host(
-            directory, cluster_id="new", faculties=FACULTIES if number is None else number, names=faculty_names()
+        config = single_host_config(
+            directory, cluster_id="new", faculties=FACULTIES if number is None else number, names=sample_faculty_names()
         )
     return config.faculty_names()
 
 
-def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _Read:
+def read_import_file(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _Read:
     """Parse a file's content with `read` and print its warnings to stderr.
 
     With `ask`, offer a user at a terminal to read the other sheets that have the same columns. If no table is
@@ -106,10 +108,8 @@ def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _
             data = read_content(file)
         parsed_file = read(data)
         if ask and parsed_file.similar_sheets and sys.stdin.isatty():
-            sheets = printable(", ".join(parsed_file.similar_sheets))
-            question = (
-                f"Other sheets have the same columns as {printable(parsed_file.sheets[0])}: {sheets}. Read them too?"
-            )
+            sheets = printable_text(", ".join(parsed_file.similar_sheets))
+            question = f"Other sheets have the same columns as {printable_text(parsed_file.sheets[0])}: {sheets}. Read them too?"
             if click.confirm(question, err=True):
                 parsed_file = read(data, sheets=(ALL_SHEETS,))
     except InvalidImportFile as error:
@@ -120,7 +120,7 @@ def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _
 
 def import_error(path: Path, error: InvalidImportFile) -> CommandExit:
     """Return the error for a file without a usable table, with an option that may help."""
-    return CommandExit(f"{path}: {printable(str(error))}{_help(error)}", REFUSED)
+    return CommandExit(f"{path}: {printable_text(str(error))}{_import_error_hint(error)}", REFUSED)
 
 
 def print_warnings(notes: Iterable[Diagnostic]) -> None:
@@ -128,16 +128,16 @@ def print_warnings(notes: Iterable[Diagnostic]) -> None:
     for note in notes:
         if note.code in WARNINGS:
             remedy = f"; {_REMEDIES[note.code]}" if note.code in _REMEDIES else ""
-            echo(f"warning  {printable(str(note))}{remedy}", err=True)
+            echo(f"warning  {printable_text(str(note))}{remedy}", err=True)
 
 
-def _help(error: InvalidImportFile) -> str:
+def _import_error_hint(error: InvalidImportFile) -> str:
     encoding_hint = "" if error.first_non_utf8_line is None else f" (line {error.first_non_utf8_line} is not UTF-8)"
-    sheets = f"; other sheets, for --sheet: {printable(', '.join(error.sheets))}" if error.sheets else ""
-    return f"{encoding_hint}{sheets}{_remedy(error)}"
+    sheets = f"; other sheets, for --sheet: {printable_text(', '.join(error.sheets))}" if error.sheets else ""
+    return f"{encoding_hint}{sheets}{_column_option_hint(error)}"
 
 
-def _remedy(error: InvalidImportFile) -> str:
+def _column_option_hint(error: InvalidImportFile) -> str:
     code, fields = error.diagnostic.code, (error.columns or "").split(",")
     if code == "no_faculty":
         by_sheet = "; if each sheet is a faculty, add --all-sheets" if error.similar_sheets else ""
@@ -148,25 +148,25 @@ def _remedy(error: InvalidImportFile) -> str:
         return ""
     if error.required_options is None:
         if error.further_problem is not None and error.further_problem.code != "no_column":
-            return f"; naming the columns does not suffice: {printable(str(error.further_problem))}"
+            return f"; naming the columns does not suffice: {printable_text(str(error.further_problem))}"
         if code == "no_days":
             return "; add a Days or Date column"
         return "; give the columns titles such as Course, Students and Hours, or name them with --columns"
-    options = " ".join((f"--columns {printable(shlex.quote(error.columns))}", *error.required_options))
+    options = " ".join((f"--columns {printable_text(shlex.quote(error.columns))}", *error.required_options))
     if code == "no_column" and error.diagnostic.about[0] not in fields:
         return f"; write {error.diagnostic.about[0]} in its place in {options}"
     return f"; name the columns, as in {options}"
 
 
-def print_rooms(path: Path, parsed_file: RoomImport) -> None:
+def print_room_file_summary(path: Path, parsed_file: RoomImport) -> None:
     """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
-    echo(f"{path}: {count(len(parsed_file.rooms), 'room')}")
-    print_columns(parsed_file.columns)
-    print_table(_buildings(parsed_file.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
-    print_remarks(parsed_file.notes, parsed_file.problems)
+    echo(f"{path}: {format_count(len(parsed_file.rooms), 'room')}")
+    print_column_mapping(parsed_file.columns)
+    print_table(_building_rows(parsed_file.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
+    print_diagnostics(parsed_file.notes, parsed_file.problems)
 
 
-def print_columns(columns: Sequence[Column]) -> None:
+def print_column_mapping(columns: Sequence[Column]) -> None:
     """Print the field that each column was mapped to."""
     meanings = [
         (title or str(number), label or field.removeprefix(IGNORED))
@@ -175,19 +175,19 @@ def print_columns(columns: Sequence[Column]) -> None:
     if terminal_width() is None:
         print_table([{"column": title, "meaning": meaning} for title, meaning in meanings], ("column", "meaning"))
         return
-    echo(printable("columns  " + ", ".join(f"{title} = {meaning}" for title, meaning in meanings if meaning)))
+    echo(printable_text("columns  " + ", ".join(f"{title} = {meaning}" for title, meaning in meanings if meaning)))
     if ignored_titles := [title for title, meaning in meanings if not meaning]:
-        echo(printable(f"ignored  {', '.join(ignored_titles)}"))
+        echo(printable_text(f"ignored  {', '.join(ignored_titles)}"))
 
 
-def print_remarks(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:
+def print_diagnostics(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:
     """Print import notes and errors, one per line."""
     for title, remarks in (("note", notes), ("PROBLEM", problems)):
         for remark in remarks:
-            echo(f"{title:<8} {printable(str(remark))}")
+            echo(f"{title:<8} {printable_text(str(remark))}")
 
 
-def remarks_fields(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
+def diagnostics_to_json(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
     """Convert import diagnostics to JSON-serializable dicts."""
     return [
         {"code": remark.code, "about": remark.about, "lines": remark.lines, "sentence": str(remark)}
@@ -195,7 +195,7 @@ def remarks_fields(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
     ]
 
 
-def _buildings(rooms: Iterable[Room]) -> Iterable[Mapping[str, Any]]:
+def _building_rows(rooms: Iterable[Room]) -> Iterable[Mapping[str, Any]]:
     """Return one row per building, with its numbers of rooms and seats."""
     counts: dict[str, dict[str, Any]] = {}
     for room in rooms:

@@ -11,14 +11,14 @@ from uuid import uuid4
 
 import click
 
-from nodes.rooms.clients.program_client import draw_request
+from nodes.rooms.clients.program_client import random_request
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.options.booking_times import dates_typed
-from ops.rooms.options.meeting_times import hours_typed, weeks_typed
-from ops.rooms.services.new_requests import valid_details, with_days
+from ops.rooms.options.booking_times import parse_dates_option
+from ops.rooms.options.meeting_times import parse_hours_option, parse_weeks_option
+from ops.rooms.services.new_requests import apply_date_range, validate_details
 from ops.terminal.exit_codes import CommandExit
-from ops.terminal.options import ClusterOptions, require_name
-from ops.terminal.output import printable
+from ops.terminal.options import ClusterOptions, require_valid_name
+from ops.terminal.output import printable_text
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -32,7 +32,9 @@ class DayOptions(NamedTuple):
     whole_term: bool = False
 
     @staticmethod
-    def of(first: datetime | None, last: datetime | None, on: datetime | None, *, whole_term: bool) -> DayOptions:
+    def from_options(
+        first: datetime | None, last: datetime | None, on: datetime | None, *, whole_term: bool
+    ) -> DayOptions:
         """Combine the options. Raise UsageError if they contradict each other."""
         if on and (first or last):
             raise click.UsageError("--on cannot be combined with --from or --until")
@@ -42,18 +44,18 @@ class DayOptions(NamedTuple):
         return DayOptions(first.date() if first else None, last.date() if last else None, whole_term)
 
 
-def details_typed(values: Sequence[str]) -> NamedTexts:
+def parse_detail_options(values: Sequence[str]) -> NamedTexts:
     """Parse the values of --detail. An empty text is kept, because it removes a detail. Raise UsageError."""
     pairs = []
     for value in values:
         name, separator, text = value.partition("=")
         if not separator:
-            raise click.UsageError(f"--detail {printable(value)} must be NAME=TEXT, such as title=Midterm")
+            raise click.UsageError(f"--detail {printable_text(value)} must be NAME=TEXT, such as title=Midterm")
         pairs.append((name, text))
     try:
-        return valid_details(pairs)
+        return validate_details(pairs)
     except ValueError as error:
-        raise click.UsageError(f"--detail: {printable(str(error))}") from None
+        raise click.UsageError(f"--detail: {printable_text(str(error))}") from None
 
 
 class RequestOptions(NamedTuple):
@@ -80,7 +82,7 @@ class RequestOptions(NamedTuple):
         has_times = self.when is not None or self.weeks is not None
         return has_times or bool(self.seats or self.needs or self.wishes or self.group or self.details)
 
-    def reject_for_file(self, days: DayOptions) -> None:
+    def reject_if_used_with_file(self, days: DayOptions) -> None:
         """Raise UsageError if any of these options was combined with --file."""
         has_identity = self.program is not None or self.transaction_id is not None
         if has_identity or self.is_random or self.partial or self.has_requirements or days.last:
@@ -100,13 +102,15 @@ class RequestOptions(NamedTuple):
         }  # fmt: skip
         for name, text in names.items():
             if text is not None:
-                require_name(name, text)
+                require_valid_name(name, text)
         request = ProgramRequest(self.program, self.classrooms or 0, self.labs or 0, term)
         if self.is_random:
-            request = draw_request(random.Random(), self.program, term)
+            request = random_request(random.Random(), self.program, term)
         return request._replace(
             partial=self.partial,
-            fit=self._requirements(cluster, term, days) if self.has_requirements or days != DayOptions() else None,
+            fit=self._build_requirements(cluster, term, days)
+            if self.has_requirements or days != DayOptions()
+            else None,
             transaction_id=self.transaction_id or str(uuid4()),
             checks=not self.is_new and self.transaction_id is None,
         )
@@ -116,29 +120,33 @@ class RequestOptions(NamedTuple):
             if len(labels) > LABELS_ASKED_MAX:
                 raise click.UsageError(f"{name} may be given at most {LABELS_ASKED_MAX} times")
             for label in labels:
-                require_name(name, label)
+                require_valid_name(name, label)
         if self.weeks is not None and self.when is None:
             raise click.UsageError("--weeks requires --when")
         if (days.first or days.last) and self.when is None:
             raise click.UsageError("--from, --until and --on require --when")
 
-    def _requirements(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> Requirements:
+    def _build_requirements(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> Requirements:
         self._validate_requirements(days)
-        times_text, weeks = self.when or "", weeks_typed(self.weeks)
+        times_text, weeks = self.when or "", parse_weeks_option(self.weeks)
         if days.first and days.first == days.last and _starts_with_time(times_text):
             times_text, days = f"{days.first} {times_text}", DayOptions()
-        dates, calendar = dates_typed(times_text, weeks, lambda: _calendar(cluster, term)) if times_text else ((), None)
-        hours = () if dates else hours_typed(self.when, weeks, is_quiet=bool(days.first or days.last))
+        dates, calendar = (
+            parse_dates_option(times_text, weeks, lambda: _read_term_calendar(cluster, term))
+            if times_text
+            else ((), None)
+        )
+        hours = () if dates else parse_hours_option(self.when, weeks, is_quiet=bool(days.first or days.last))
         requirements = Requirements(
             seats=self.seats or 0, needs=self.needs, wishes=self.wishes, hours=hours, group=self.group or "",
-            weeks=weeks, dates=dates, details=details_typed(self.details),
+            weeks=weeks, dates=dates, details=parse_detail_options(self.details),
         )  # fmt: skip
         if days.first or days.last:
             with suppress(CommandExit):  # without a log on this machine, only the primary checks the days
-                calendar = _calendar(cluster, term)
-        cluster.configuration()  # sets the time zone, on which today's date depends
+                calendar = _read_term_calendar(cluster, term)
+        cluster.load_configuration()  # sets the time zone, on which today's date depends
         try:
-            return with_days(requirements, calendar, days.first, days.last, whole_term=days.whole_term)
+            return apply_date_range(requirements, calendar, days.first, days.last, whole_term=days.whole_term)
         except InvalidDates as error:
             raise click.UsageError(str(error)) from None
 
@@ -149,7 +157,7 @@ def _starts_with_time(times_text: str) -> bool:
     return starts_with_time(times_text)
 
 
-def _calendar(cluster: ClusterOptions, term: str | None) -> TermCalendar | None:
+def _read_term_calendar(cluster: ClusterOptions, term: str | None) -> TermCalendar | None:
     from ops.rooms.options.term_dates import read_calendar  # reading a log is slow to import
 
     return read_calendar(cluster, term)

@@ -8,16 +8,16 @@ import click
 
 from es.name_validation import normalize_nfc
 from nodes.rooms.catalog_file import configured_calendars
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.options.default_term import config_of_log, default_term, require_term
-from ops.rooms.services.logged_settings import settings_in
-from ops.rooms.services.term_dates import calendar_of
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
+from ops.rooms.services.logged_settings import logged_settings_from_history
+from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.options import ClusterOptions
 from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar, parse_date
 from projections.rooms.history.store import RequestHistory
 
 
-def date_typed(text: str) -> date:
+def parse_date_option(text: str) -> date:
     """Parse YYYY-MM-DD. Raise click.BadParameter."""
     try:
         return parse_date(text)
@@ -25,11 +25,11 @@ def date_typed(text: str) -> date:
         raise click.BadParameter(str(error)) from None
 
 
-def break_typed(text: str) -> Break:
+def parse_break_option(text: str) -> Break:
     """Parse `DATE[..DATE] NAME`. Raise click.BadParameter."""
     days, _, name = normalize_nfc(text).strip().partition(" ")
     first, is_range, last = days.partition("..")
-    term_break = Break(date_typed(first), date_typed(last if is_range else first), name.strip())
+    term_break = Break(parse_date_option(first), parse_date_option(last if is_range else first), name.strip())
     if not term_break.name or term_break.name.startswith(".."):
         raise click.BadParameter(f'{text!r} must be "DATE NAME" or "DATE..DATE NAME", such as "2026-09-07 Labor Day"')
     return term_break
@@ -40,14 +40,14 @@ def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = Tr
 
     None selects the default term. Raise CommandExit if there is no log or the term is unknown.
     """
-    config = config_of_log(cluster)
+    config = find_config_for_log(cluster)
     term_calendars = {} if config is None else configured_calendars(config)
     upcoming_terms = () if config is None else (config.term, *(config.terms or ()), *term_calendars)
 
-    def read(history: RequestHistory) -> TermCalendar | None:
+    def read_term_calendar(history: RequestHistory) -> TermCalendar | None:
         term_name = default_term(cluster, history) if term is None else term
-        if term_name not in (*upcoming_terms, settings_in(history).term):
+        if term_name not in (*upcoming_terms, logged_settings_from_history(history).term):
             require_term(term_name, history.terms)
-        return calendar_of(history, term_name, term_calendars)
+        return find_term_calendar(history, term_name, term_calendars)
 
-    return from_longest_log(cluster, RequestHistory(), read, quiet=quiet)
+    return query_longest_log(cluster, RequestHistory(), read_term_calendar, quiet=quiet)

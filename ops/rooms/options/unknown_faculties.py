@@ -12,12 +12,12 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
-from ops.log.most_recent_log import from_longest_log
-from ops.rooms.services.new_faculties import FacultyOffer, offer_faculties
-from ops.rooms.services.server_requests import OPERATOR, change_directory
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.services.new_faculties import FacultyOffer, plan_new_faculties
+from ops.rooms.services.server_requests import OPERATOR, send_directory_change
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import count, printable
+from ops.terminal.output import format_count, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.history.store import RequestHistory
 
@@ -41,7 +41,7 @@ class FacultiesToAdd:
         self._cluster = cluster
         self._is_requested = is_requested or bool(confirmed_names)
         self._confirmed_names = confirmed_names
-        self._may_ask = not yes and sys.stdin.isatty()
+        self._may_prompt = not yes and sys.stdin.isatty()
         self._offer = FacultyOffer((), {})
         self._is_accepted = False
 
@@ -53,65 +53,65 @@ class FacultiesToAdd:
         self.config = self._current_config
         parsed_file = read(data, faculties=self.config.faculty_names(), **options)
         unknown_names = parsed_file.unknown_faculties
-        used_ids = self._used_ids() if unknown_names else []
-        self._offer = offer_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
-        self._is_accepted = bool(self._offer.names) and self._accepts()
+        used_ids = self._used_faculty_ids() if unknown_names else []
+        self._offer = plan_new_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
+        self._is_accepted = bool(self._offer.names) and self._confirm_offer()
         if not self._is_accepted:
             return parsed_file
         faculties = {**self.config.logged.faculties, **self._offer.planned}
         self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
         return read(data, faculties=self.config.faculty_names(), **options)
 
-    def _used_ids(self) -> list[int]:
+    def _used_faculty_ids(self) -> list[int]:
         try:
-            return from_longest_log(
+            return query_longest_log(
                 self._cluster, RequestHistory(), lambda history: list(history.faculties), quiet=True
             )
         except CommandExit:  # no log on this machine; the primary refuses an id that is taken
             return []
 
     @property
-    def question(self) -> str:
+    def confirmation_prefix(self) -> str:
         """The first words of the confirmation prompt."""
-        return f"Add {_faculties(self._offer)} and send" if self._is_accepted else "Send"
+        return f"Add {_format_faculty_count(self._offer)} and send" if self._is_accepted else "Send"
 
     def print_offer(self) -> None:
         """Print to stderr which names look like typos, and which faculties will or could be added."""
-        for line in self._lines():
+        for line in self._offer_lines():
             echo(line, err=True)
 
-    def add(self) -> None:
+    def add_accepted(self) -> None:
         """Add the accepted faculties, if any. Raise CommandExit or KeysError."""
         if not self._is_accepted:
             return
-        change_directory(self.config, self._offer.change, OPERATOR, "add the faculties")
-        echo(f"added {_faculties(self._offer)} to the cluster", err=True)
+        send_directory_change(self.config, self._offer.to_directory_change, OPERATOR, "add the faculties")
+        echo(f"added {_format_faculty_count(self._offer)} to the cluster", err=True)
 
-    def _accepts(self) -> bool:
+    def _confirm_offer(self) -> bool:
         offer = self._offer
         if self._is_requested and not offer.can_add:
             self.print_offer()
             raise CommandExit("no faculty was added, and nothing was sent", REFUSED)
-        if self._is_requested or not (offer.can_add and self._may_ask):
+        if self._is_requested or not (offer.can_add and self._may_prompt):
             return self._is_requested
-        question = f"The cluster lacks {_faculties(offer)}: {printable(', '.join(offer.names))}. Add to the cluster?"
+        question = f"The cluster lacks {_format_faculty_count(offer)}: {printable_text(', '.join(offer.names))}. Add to the cluster?"
         return click.confirm(question, err=True)
 
-    def _lines(self) -> Iterator[str]:
+    def _offer_lines(self) -> Iterator[str]:
         offer = self._offer
         for name, suggestion in offer.typos.items():
             remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
-            yield printable(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
+            yield printable_text(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
         if self._is_accepted:
-            yield printable(
+            yield printable_text(
                 f"faculties to add: {', '.join(f'{name} (id {number})' for number, name in offer.planned.items())}"
             )
         elif offer.error is not None:
-            yield printable(f"cannot add the file's unknown faculties: {offer.error}")
+            yield printable_text(f"cannot add the file's unknown faculties: {offer.error}")
         elif offer.names:
-            yield printable(f"the cluster lacks {_faculties(offer)}: {', '.join(offer.names)}")
+            yield printable_text(f"the cluster lacks {_format_faculty_count(offer)}: {', '.join(offer.names)}")
             yield "to create the missing faculties and import their rows, run again with --add-faculties"
 
 
-def _faculties(offer: FacultyOffer) -> str:
-    return count(len(offer.names), "faculty", "faculties")
+def _format_faculty_count(offer: FacultyOffer) -> str:
+    return format_count(len(offer.names), "faculty", "faculties")

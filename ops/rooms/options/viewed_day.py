@@ -7,7 +7,7 @@ from datetime import date
 import click
 
 from ops.log.log_point import LogPoint, TimePoint
-from ops.terminal.time_zone import local, today, with_zone
+from ops.terminal.time_zone import assume_display_zone, local_datetime, today
 from projections.rooms.history.store import RequestHistory
 
 whole_term_option = click.option(
@@ -20,8 +20,8 @@ def viewed_day(history: RequestHistory, log_point: LogPoint | None = None) -> da
     if log_point is None or not history.seq:
         return today()
     ts_us = (
-        int(with_zone(log_point.time).timestamp()) * 1_000_000
+        int(assume_display_zone(log_point.time).timestamp()) * 1_000_000
         if isinstance(log_point, TimePoint)
         else history.ts_us(history.seq)
     )
-    return min(local(ts_us).date(), today())
+    return min(local_datetime(ts_us).date(), today())

@@ -12,10 +12,10 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.rooms.options.allocation_filter import AllocationFilter
-from ops.rooms.options.default_term import config_of_log, default_term, require_term
+from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
 from ops.terminal.options import ClusterOptions, Command, columns_option, duration_option, sheet_option
-from ops.terminal.output import TABLE, count, printable
-from ops.text.translations import texts_of
+from ops.terminal.output import TABLE, format_count, printable_text
+from ops.text.translations import get_translations
 from projections.rooms.history.store import RequestHistory
 
 _CONVERSIONS: Final = {
@@ -49,10 +49,10 @@ class WriteBackOptions(NamedTuple):
             raise click.UsageError("--into cannot be combined with --program, --room, --search, --all or -o")
 
 
-def into_options(command: Command) -> Command:
+def add_write_back_options(command: Command) -> Command:
     """Add `--into` and the options for reading its file, passed together as the parameter `into`."""
 
-    def run(*arguments: Any, **options: Any) -> Any:
+    def call_with_write_back_options(*arguments: Any, **options: Any) -> Any:
         write_back_options = WriteBackOptions._make(map(options.pop, WriteBackOptions._fields))
         return command(*arguments, into=write_back_options, **options)
 
@@ -65,11 +65,11 @@ def into_options(command: Command) -> Command:
         callback=lambda _context, _option, moment: moment and moment.date(),
         help="With --into: the first day of a term without dates.",
     )  # fmt: skip
-    wrapper: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(call_with_write_back_options, command)
     return file(columns_option(sheet_option(first_day(duration_option(wrapper)))))  # type: ignore[no-any-return]
 
 
-def print_copy(
+def print_file_with_rooms(
     into: WriteBackOptions,
     history: RequestHistory,
     allocation_filter: AllocationFilter,
@@ -82,10 +82,10 @@ def print_copy(
     from nodes.imports.files.tables import read_content
     from ops.rooms.options.import_files import import_error, print_warnings
     from ops.rooms.services.row_matching import TermRequests
-    from ops.rooms.services.write_back import ReadOptions, file_with_rooms
+    from ops.rooms.services.write_back import ReadOptions, copy_file_with_rooms
 
     assert into.path is not None
-    term, config = allocation_filter.term or default_term(cluster, history), config_of_log(cluster, history)
+    term, config = allocation_filter.term or default_term(cluster, history), find_config_for_log(cluster, history)
     require_term(term, history.terms)
     faculties = {**history.faculties, **(config.faculty_names() if config else {})}
     options = ReadOptions(
@@ -95,7 +95,7 @@ def print_copy(
     try:
         with into.path.open("rb") as file:
             data = read_content(file)
-        result = file_with_rooms(data, requests, faculties, options, texts_of("en"))
+        result = copy_file_with_rooms(data, requests, faculties, options, get_translations("en"))
     except InvalidImportFile as error:
         raise import_error(into.path, error) from None
     if sys.stdout.isatty() and result.copy.data.startswith(b"PK\x03\x04"):
@@ -104,5 +104,5 @@ def print_copy(
     if result.copy.converted_to is not None:
         click.echo(f"warning  {_CONVERSIONS[result.copy.converted_to]}", err=True)
     click.echo(result.copy.data, nl=False)
-    summary = f"{count(result.with_room, 'row')} with a room, {result.without_room} without"
-    click.echo(f"{into.path}, term {printable(term)}: {summary}", err=True)
+    summary = f"{format_count(result.with_room, 'row')} with a room, {result.without_room} without"
+    click.echo(f"{into.path}, term {printable_text(term)}: {summary}", err=True)

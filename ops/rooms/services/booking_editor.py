@@ -11,13 +11,25 @@ from ops.rooms.services.correction_effects import exact_amendment
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import SectionKey, nearest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Release
-from projections.rooms.decisions.amendments import amended_or_cancelled
+from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.effects import Booking
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, are_hours, meetings, sorted_hours
-from projections.rooms.domain.origin import digest
+from projections.rooms.domain.meeting_times import (
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    are_valid_hours,
+    meetings,
+    sorted_hours,
+)
+from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
-from projections.rooms.domain.placements import meeting_periods, rescheduled, unchanged_meetings, whole_meetings
+from projections.rooms.domain.placements import (
+    meeting_periods,
+    reschedule_placements,
+    unchanged_meetings,
+    whole_meetings,
+)
 from projections.rooms.domain.requested_dates import dated_spans, has_several_meetings, span_on, weekly_summary
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.series import Series, dated_span_of
@@ -43,18 +55,18 @@ class BookingEditor:
         self.key: SectionKey = booking.faculty_id, booking.transaction_id
 
     @property
-    def names(self) -> tuple[str, ...]:
+    def section_names(self) -> tuple[str, ...]:
         """The sections that a change affects: the booking's own and those that are cross-listed with it."""
         return display_name(self.booking.program, self.booking.requirements), *self.booking.requirements.also
 
     @property
     def version(self) -> str:
         """A text that changes with the booking, by which a form is recognized as outdated."""
-        return digest(repr((self.booking.requirements, self.booking.placements)))
+        return short_digest(repr((self.booking.requirements, self.booking.placements)))
 
     @cached_property
     def meetings(self) -> list[Occurrence]:
-        return self.booking.dated(self.booking.meetings).occurrences()
+        return self.booking.dated_times(self.booking.meetings).occurrences()
 
     @cached_property
     def series(self) -> Series | None:
@@ -69,7 +81,7 @@ class BookingEditor:
     @property
     def moved_meetings(self) -> dict[Occurrence, Occurrence]:
         """The original date and time of each moved meeting."""
-        moved = self.series.moved if self.series else {}
+        moved = self.series.moved_meetings if self.series else {}
         return {actual: original for actual, original in moved.items() if actual != original}
 
     def require_version(self, version: str) -> None:
@@ -77,16 +89,16 @@ class BookingEditor:
             raise self.error("outdated")
 
     def error(self, code: str, suggestion: date | None = None, **values: object) -> InvalidCorrection:
-        return InvalidCorrection(code, {"section": " / ".join(self.names), **values}, suggestion)
+        return InvalidCorrection(code, {"section": " / ".join(self.section_names), **values}, suggestion)
 
     # -- The whole booking
 
-    def change(self, scope: CorrectionScope, **values: Any) -> CorrectPlacements:
+    def build_amendment(self, scope: CorrectionScope, **values: Any) -> CorrectPlacements:
         """Amend the booking on the dates of `scope`. `values` are fields of `Amendment`; None keeps a value."""
-        command = scope.limit(self.base, self.booking.calendar, amends=True)
-        return command._replace(amendments=(self.checked(Amendment(*self.key, **values), scope),))
+        command = scope.apply_to_command(self.base, self.booking.calendar, amends=True)
+        return command._replace(amendments=(self.validate_amendment(Amendment(*self.key, **values), scope),))
 
-    def checked(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
+    def validate_amendment(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
         """Return an amendment as it is sent, unless it is ambiguous or cannot be limited to `scope`."""
         undated_fields = amendment.values.keys() & {"details", "name", "needs"}
         has_no_other_use = scope.first and undated_fields == amendment.values.keys() and not amendment.cancels
@@ -95,90 +107,96 @@ class BookingEditor:
         if amendment.restores:
             return amendment
         if amendment.cancels or scope.last is not None:
-            selected = self.booking.dated(self.require_meetings(scope)).occurrences()
+            selected = self.booking.dated_times(self.require_meetings(scope)).occurrences()
             if selected and scope.first is not None and scope.first == scope.last:
-                self._require_one_for_each(selected, amendment)
+                self._require_time_for_each_meeting(selected, amendment)
         if amendment.dates:
-            return self._in_oldest_form(amendment, scope)
+            return self._to_backward_compatible_form(amendment, scope)
         hours = amendment.hours or self.booking.requirements.hours
         is_series = has_several_meetings(Requirements(hours=hours, weeks=amendment.weeks or 0))
         return amendment._replace(skips_breaks=True) if is_series else amendment
 
-    def _require_one_for_each(self, selected: Sequence[Occurrence], amendment: Amendment) -> None:
+    def _require_time_for_each_meeting(self, selected: Sequence[Occurrence], amendment: Amendment) -> None:
         """Refuse fewer new times than a day has meetings, because the others would be cancelled unasked."""
         weekday = selected[0].day.weekday()
         new_hours = [start for start, _ in meetings(amendment.hours or ()) if start // SLOTS_A_DAY == weekday]
         if 0 < len(amendment.dates or new_hours) < len(selected):
             raise self.error("ambiguous", day=selected[0].day, count=len(selected))
 
-    def _in_oldest_form(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
+    def _to_backward_compatible_form(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
         """State a booking's single new date as hours and a week if possible, which older servers understand too."""
         requirements, calendar, dates = self.booking.requirements, self.booking.calendar, amendment.dates
         is_whole = not (scope.first or scope.last) and self._scope_times(scope) == ALWAYS
-        if not (dates and calendar and is_whole) or requirements.is_extended or dates[0][0] != dates[-1][0]:
+        if not (dates and calendar and is_whole) or requirements.has_extended_fields or dates[0][0] != dates[-1][0]:
             return amendment
         if amendment.hours is not None or amendment.weeks is not None or parse_date(dates[0][0]) not in calendar:
             return amendment  # the servers refuse it
         hours, weeks = weekly_summary(dated_spans(dates, calendar))
         return amendment._replace(hours=hours, weeks=weeks, dates=None)
 
-    def change_range(self, scope: CorrectionScope) -> CorrectPlacements:
+    def change_date_range(self, scope: CorrectionScope) -> CorrectPlacements:
         """Make the days of `scope` the series' own first and last day. A day that is over changes past meetings too."""
         scope._replace(today=None).check(self.base.term, self.booking.calendar)
         first, last = (str(day) if day else None for day in (scope.first, scope.last))
         is_past = any(day and scope.today and day < scope.today for day in (scope.first, scope.last))
         remaining = scope._replace(first=None, last=None, hours=(), today=None if is_past else scope.today)
-        return self.change(remaining, first=first, last=last)
+        return self.build_amendment(remaining, first=first, last=last)
 
     def require_meetings(self, scope: CorrectionScope) -> Times:
         """Return the meetings in `scope`, of which there must be one."""
         booking = self.booking
         if times := booking.meetings & whole_meetings(booking.requirements.times, self._scope_times(scope)):
             return times
-        days = (meeting.day for meeting in booking.dated(booking.meetings & Times.of(scope.hours)).occurrences())
+        days = (meeting.day for meeting in booking.dated_times(booking.meetings & Times.of(scope.hours)).occurrences())
         raise self.error("no_meeting", scope.first and nearest_day(days, scope.first))
 
     def _scope_times(self, scope: CorrectionScope) -> Times:
         calendar = self.booking.calendar
-        return scope.resolve(calendar).for_request(self.booking.requirements, calendar).times
+        return scope.resolve_times(calendar).for_request(self.booking.requirements, calendar).times
 
     # -- Single meetings
 
-    def meeting(
+    def select_meeting(
         self, on: date, start: int | None = None, during: Hours = (), room: str = "", *, includes_later: bool = False
     ) -> SelectedMeetings:
         """Select the one meeting on a day that starts at `start` and overlaps `during`, as far as those are given."""
-        calendar = self._calendar_with(on)
-        occurrence = self._choose(self.meetings, on, start, during, "no_meeting")
+        calendar = self._require_calendar_containing(on)
+        occurrence = self._choose_occurrence(self.meetings, on, start, during, "no_meeting")
         return SelectedMeetings(self, calendar, occurrence, room, includes_later)
 
-    def restore(self, on: date, start: int | None = None, during: Hours = ()) -> CorrectPlacements:
+    def restore_meeting(self, on: date, start: int | None = None, during: Hours = ()) -> CorrectPlacements:
         """Let a cancelled meeting take place again, or a moved one at its original date, `on`."""
         self._require_class_day(on)
         moves = {original: actual for actual, original in self.moved_meetings.items()}
-        original = self._choose([*self.cancelled_meetings, *moves], on, start, during, "not_cancelled")
+        original = self._choose_occurrence([*self.cancelled_meetings, *moves], on, start, during, "not_cancelled")
         first, last = sorted((on, moves.get(original, original).day))
-        command = self.change(CorrectionScope(first, last), restores=(dated_span_of(original),))
-        self.result_of(command)
+        command = self.build_amendment(CorrectionScope(first, last), restores=(dated_span_of(original),))
+        self.requirements_after(command)
         return command
 
     def _require_class_day(self, day: date) -> None:
-        if (term_break := self._calendar_with(day).break_on(day)) and self.series and self.series.skips_breaks:
+        if (
+            (term_break := self._require_calendar_containing(day).break_on(day))
+            and self.series
+            and self.series.skips_breaks
+        ):
             raise self.error("in_break", day=day, name=term_break.name)
 
-    def _calendar_with(self, day: date) -> TermCalendar:
+    def _require_calendar_containing(self, day: date) -> TermCalendar:
         CorrectionScope(day, day).check(self.base.term, self.booking.calendar)
         assert self.booking.calendar is not None, "the check refuses a term without dates"
         return self.booking.calendar
 
-    def _choose(
+    def _choose_occurrence(
         self, candidates: Sequence[Occurrence], day: date, start: int | None, during: Hours, code_if_none: str
     ) -> Occurrence:
-        calendar, hours = self._calendar_with(day), Times.of(during)
+        calendar, hours = self._require_calendar_containing(day), Times.of(during)
         matches = [
             meeting
             for meeting in candidates
-            if meeting.day == day and start in (None, meeting.start) and hours.overlaps(_times_of(meeting, calendar))
+            if meeting.day == day
+            and start in (None, meeting.start)
+            and hours.overlaps(_meeting_to_times(meeting, calendar))
         ]
         if not matches:
             raise self.error(code_if_none, nearest_day({meeting.day for meeting in candidates} - {day}, day))
@@ -188,7 +206,7 @@ class BookingEditor:
 
     # -- Results
 
-    def result_of(self, command: CorrectPlacements) -> Requirements:
+    def requirements_after(self, command: CorrectPlacements) -> Requirements:
         """Return the booking's requirements after a command of this editor."""
         old, calendar = self.booking.requirements, self.booking.calendar
         if not command.amendments:
@@ -198,7 +216,7 @@ class BookingEditor:
         try:
             scope = date_scope(calendar, command.since, command.first, command.last, command.since_minute)
             scope = scope._replace(times=scope.times & Times.during(command.at)).for_request(old, calendar)
-            return amended_or_cancelled(old, command.amendments[0], scope, calendar)
+            return apply_amendment_or_cancel(old, command.amendments[0], scope, calendar)
         except MeetingsOverlap:
             raise self.error("overlap") from None
         except OtherWeekdays:
@@ -210,16 +228,16 @@ class BookingEditor:
 
     def added_times(self, command: CorrectPlacements) -> Times:
         """Return the meetings that a command adds, and that therefore need a room."""
-        new_hours = self.result_of(command).times
+        new_hours = self.requirements_after(command).times
         unchanged_times = unchanged_meetings(self.booking.requirements.times, new_hours)
         return requested_times(self.booking.calendar, new_hours) - unchanged_times
 
-    def into_room(self, command: CorrectPlacements, destination: str) -> CorrectPlacements:
+    def with_destination_room(self, command: CorrectPlacements, destination: str) -> CorrectPlacements:
         """Return the same change of a booking that needs one room, with its new meetings in `destination`."""
-        old, new = self.booking.requirements, self.result_of(command)
+        old, new = self.booking.requirements, self.requirements_after(command)
         added = Times.of(new.times) - unchanged_meetings(old.times, new.times)
         # A room that served all old meetings follows the booking to its new times, so the change must start from it.
-        placements = rescheduled(self.booking.placements, old.times, new.times)
+        placements = reschedule_placements(self.booking.placements, old.times, new.times)
         room = next((self.booking.catalog.ids[room] for room, times, _ in placements if times.overlaps(added)), "")
         changes = tuple(
             PlacementChange(*self.key, room, destination, *period) for period in meeting_periods(new.times, added)
@@ -244,7 +262,7 @@ class SelectedMeetings(NamedTuple):
         """The selected days, without the booking's other meetings on the first day."""
         day = self.occurrence.day
         scope = date_scope(self.calendar, first=str(day), last="" if self.includes_later else str(day))
-        return scope._replace(times=scope.times - self._unselected_on_day())
+        return scope._replace(times=scope.times - self._unselected_meetings_on_day())
 
     @property
     def times_in_room(self) -> Times:
@@ -264,17 +282,17 @@ class SelectedMeetings(NamedTuple):
         if series is None or not series.skips_breaks or self.occurrence in series.irregular_meetings:
             return []
         hours = self.editor.booking.requirements.hours
-        weekdays = [span[0] // SLOTS_A_DAY for span in meetings(hours) if _minutes(*span) == (start, end)]
+        weekdays = [span[0] // SLOTS_A_DAY for span in meetings(hours) if _slots_to_minutes(*span) == (start, end)]
         return weekdays if day.weekday() in weekdays else []
 
     def cancel(self) -> CorrectPlacements:
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""
-        command = self._amend(cancels=True)
-        new = self.editor.result_of(command)
+        command = self._build_amendment(cancels=True)
+        new = self.editor.requirements_after(command)
         return self.editor.exact_command(new) if new.is_cancelled else command
 
     def move(self, destination: str) -> CorrectPlacements:
-        return self._limited_base()._replace(changes=(Change(*self.editor.key, self.room, destination),))
+        return self._scoped_empty_correction()._replace(changes=(Change(*self.editor.key, self.room, destination),))
 
     def reschedule(self, new: Occurrence, weekdays: Collection[int] = ()) -> CorrectPlacements:
         """Give the meeting a new date and time. The servers keep the room if they can, and otherwise choose another.
@@ -284,16 +302,16 @@ class SelectedMeetings(NamedTuple):
         """
         editor = self.editor
         if not self.includes_later:
-            command = self._amend(dates=(dated_span_of(new),))
+            command = self._build_amendment(dates=(dated_span_of(new),))
         elif self.weekdays:
-            command = self._amend(hours=self._new_hours(new, weekdays))._replace(at=None)
+            command = self._build_amendment(hours=self._new_hours(new, weekdays))._replace(at=None)
         else:
             dates = []
             for meeting in editor.meetings[editor.meetings.index(self.occurrence) :]:
                 has_same_time = meeting[1:] == self.occurrence[1:]
                 dates.append(dated_span_of(new._replace(day=meeting.day) if has_same_time else meeting))
-            command = self._amend(dates=tuple(sorted(dates)))
-        if editor.booking._replace(requirements=editor.result_of(command)).meetings == editor.booking.meetings:
+            command = self._build_amendment(dates=tuple(sorted(dates)))
+        if editor.booking._replace(requirements=editor.requirements_after(command)).meetings == editor.booking.meetings:
             raise editor.error("unchanged")
         return command
 
@@ -301,70 +319,70 @@ class SelectedMeetings(NamedTuple):
         if not weekdays:
             raise self.editor.error("no_weekday")
         old_hours = self.editor.booking.requirements.hours
-        spans = [span for span in meetings(old_hours) if _minutes(*span) != self.occurrence[1:]]
+        spans = [span for span in meetings(old_hours) if _slots_to_minutes(*span) != self.occurrence[1:]]
         for weekday in weekdays:
             midnight = weekday * SLOTS_A_DAY
             spans.append((midnight + new.start // SLOT_MINUTES, midnight + new.end // SLOT_MINUTES))
-        if len(set(spans)) < len(spans) or not are_hours(sorted_hours(spans)):
+        if len(set(spans)) < len(spans) or not are_valid_hours(sorted_hours(spans)):
             raise self.editor.error("overlap")
         return sorted_hours(spans)
 
-    def _amend(self, **values: Any) -> CorrectPlacements:
-        return self._limited_base()._replace(amendments=(Amendment(*self.editor.key, **values),))
+    def _build_amendment(self, **values: Any) -> CorrectPlacements:
+        return self._scoped_empty_correction()._replace(amendments=(Amendment(*self.editor.key, **values),))
 
-    def _limited_base(self) -> CorrectPlacements:
+    def _scoped_empty_correction(self) -> CorrectPlacements:
         day = str(self.occurrence.day)
-        periods = self.scope.times.periods() if self._unselected_on_day() else None
+        periods = self.scope.times.periods() if self._unselected_meetings_on_day() else None
         return self.editor.base._replace(first=day, last="" if self.includes_later else day, at=periods)
 
-    def _unselected_on_day(self) -> Times:
+    def _unselected_meetings_on_day(self) -> Times:
         times = NEVER
         for other in self.editor.meetings:
             is_selected = other >= self.occurrence if self.includes_later else other == self.occurrence
             if other.day == self.occurrence.day and not is_selected:
-                times |= _times_of(other, self.calendar)
+                times |= _meeting_to_times(other, self.calendar)
         return times
 
 
-def needs_calendar(scope: CorrectionScope) -> bool:
+def release_needs_calendar(scope: CorrectionScope) -> bool:
     """Return whether a release names anything but a first day that has come, and so needs the booking's state."""
     is_future = scope.first is not None and (scope.today is None or scope.first > scope.today)
     return bool(is_future or scope.last or scope.hours)
 
 
-def release_command(
+def build_release_command(
     base: CorrectPlacements, key: SectionKey, booking: Booking | None, scope: CorrectionScope, rooms: Sequence[str] = ()
 ) -> Release | CorrectPlacements:
     """Return the command that releases a booking, or only some of its `rooms`, within `scope`.
 
     If later meetings or others from today on remain, the booking stays and those in `scope` are cancelled. `booking`
-    may be None unless `needs_calendar`; the servers then check the dates. Raises InvalidCorrection.
+    may be None unless `release_needs_calendar`; the servers then check the dates. Raises InvalidCorrection.
     """
     faculty_id, transaction_id = key
     first = str(scope.first or "")
     if booking is None:
-        assert rooms or not needs_calendar(scope)
+        assert rooms or not release_needs_calendar(scope)
         limited = base._replace(since=str(scope.today or ""), since_minute=scope.minute, first=first)
     else:
-        limited = scope.limit(base, booking.calendar)
+        limited = scope.apply_to_command(base, booking.calendar)
     if rooms:
         return limited._replace(changes=tuple(Change(faculty_id, transaction_id, room, "") for room in rooms))
     release = Release(transaction_id, faculty_id, base.actor, base.reason)
-    if booking is None or not needs_calendar(scope):
+    if booking is None or not release_needs_calendar(scope):
         return release._replace(since=limited.since, since_minute=limited.since_minute, first=first)
     editor = BookingEditor(booking, base)
     if not booking.meetings - editor.require_meetings(scope):
         return release
     if not booking.requirements.times:
         raise editor.error("all_week")
-    return editor.change(scope, cancels=True)
+    return editor.build_amendment(scope, cancels=True)
 
 
-def _times_of(meeting: Occurrence, calendar: TermCalendar) -> Times:
+def _meeting_to_times(meeting: Occurrence, calendar: TermCalendar) -> Times:
     return Times((span_on(*meeting, calendar),))
 
 
-def _minutes(start_slot: int, end_slot: int) -> tuple[int, int]:
+def _slots_to_minutes(start_slot: int, end_slot: int) -> tuple[int, int]:
     """Convert a weekly meeting to minutes since midnight."""
     start = start_slot % SLOTS_A_DAY
     return start * SLOT_MINUTES, (start + end_slot - start_slot) * SLOT_MINUTES

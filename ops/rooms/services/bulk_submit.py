@@ -29,18 +29,18 @@ from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.rooms.services.direct_requests import send_in_order
 from ops.rooms.services.preview_mismatches import PreviewMismatch
 from ops.rooms.services.sender import Sender
-from ops.rooms.services.server_requests import ask_primary, attributed, exit_status_of, is_unanswered
-from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_note, lacks_hours
+from ops.rooms.services.server_requests import ask_primary, exit_status_of, is_unanswered, with_attribution
+from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, lacks_hours
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
-from ops.text.room_ranges import shortened
+from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.dry_run import NO_CORRECTION, as_sent
+from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
@@ -81,14 +81,14 @@ class ImportRefused(CommandExit):
         super().__init__(reason if response.code == SUPERSEDED else response.reason or response.status, REFUSED)
 
 
-def outcome_of(result: Result | Res) -> str:
+def describe_result(result: Result | Res) -> str:
     """Describe a result: its rooms if it was accepted, otherwise its status and reason."""
     if result.status == ACCEPTED:
-        return shortened(rooms_now(result)) or "no room any more"
+        return abbreviate_room_ids(current_rooms(result)) or "no room any more"
     return f"{result.status}: {result.reason}" if result.reason else result.status
 
 
-def rooms_now(result: Result | Res) -> Sequence[str]:
+def current_rooms(result: Result | Res) -> Sequence[str]:
     """Return a request's current rooms, including corrections."""
     return (*result.classrooms, *result.mobile, *result.labs) if result.now is None else result.now
 
@@ -111,13 +111,13 @@ class BulkSubmission:
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
     ) -> None:
-        self._target, self.pauses_on_mismatch, self._operator, self._progress = (
+        self._import_target, self.pauses_on_mismatch, self._operator_principal, self._on_progress = (
             target,
             pauses_on_mismatch,
             operator,
             progress,
         )
-        self._security: Callable[[int], SocketSecurity] = cache(
+        self._credentials_for_faculty: Callable[[int], SocketSecurity] = cache(
             lambda faculty_id: security_of(target.config, principals.program(faculty_id))
         )
         self._sender = target.sender
@@ -125,7 +125,7 @@ class BulkSubmission:
         """The id that the import's events share. It is empty until `start` has logged it."""
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
-        self._supports_hours: set[int] = set()
+        self._faculties_supporting_hours: set[int] = set()
         self.takes_whole_week = False
         """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
         self.mismatches: list[PreviewMismatch] = []
@@ -144,36 +144,43 @@ class BulkSubmission:
         """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
-        self._steps: Sequence[Sequence[ImportedRequest]]
-        self.follow(preview or ListPreview((), ImportOptions(), ()))
+        self._request_batches: Sequence[Sequence[ImportedRequest]]
+        self.adopt_preview(preview or ListPreview((), ImportOptions(), ()))
         if preview is None:
-            self._since = target.since
-            self._requests, self._steps = {request.transaction_id: request for request in requests}, [requests]
+            self._effective_date = target.since
+            self._requests, self._request_batches = (
+                {request.transaction_id: request for request in requests},
+                [requests],
+            )
             self.total = len(requests)
 
-    def follow(self, preview: ListPreview) -> None:
+    def adopt_preview(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""
         rows, self.preview = preview.rows, preview
-        self._steps = [  # the rows of a cross-listed class share one request
+        self._request_batches = [  # the rows of a cross-listed class share one request
             list({rows[index].wish.key: rows[index].wish for index in step if not rows[index].seq}.values())
             for step in (preview.first, preview.planned, preview.last)
         ]
         self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}
-        self._rows_by_former = defaultdict[SupersededAllocation, list[PreviewRow]](list)
+        self._rows_by_superseded_allocation = defaultdict[SupersededAllocation, list[PreviewRow]](list)
         for row in rows:
             for allocation in row.former:
-                self._rows_by_former[allocation].append(row)
+                self._rows_by_superseded_allocation[allocation].append(row)
         self.total = len(self._requests.keys() | self.results.keys())
         """The number of requests that have been sent or are to be sent."""
-        self._withdrawals = deque(preview.withdrawn)
-        self._since, self._first_day = preview.since, str(preview.first_day or "")
+        self._withdrawals = deque(preview.withdrawn_bookings)
+        self._effective_date, self._first_day = preview.since, str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
-        self._moves, self._moves_id = preview.moves, str(uuid4())
-        self._originals = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
-        self._amendments = _with_ids(NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments)
-        self._room_changes = _with_ids(preview.room_changes)
-        self._exceptions = {index: _with_ids(rows[index].exceptions) for index, _ in preview.replacements}
+        self._moves, self._moves_transaction_id = preview.moves, str(uuid4())
+        self._original_requests = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
+        self._amendments = _assign_transaction_ids(
+            NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments
+        )
+        self._room_changes = _assign_transaction_ids(preview.room_changes)
+        self._exception_corrections = {
+            index: _assign_transaction_ids(rows[index].exceptions) for index, _ in preview.replacements
+        }
         self._replacements = deque(preview.replacements)
 
     @property
@@ -182,9 +189,9 @@ class BulkSubmission:
         return list(self._requests.values())
 
     @property
-    def unresolved(self) -> Sequence[ImportedRequest]:
+    def unresolved_requests(self) -> Sequence[ImportedRequest]:
         """The requests that have no definite result yet."""
-        return self._unresolved(self._requests.values())
+        return self._filter_unresolved(self._requests.values())
 
     @property
     def last_receipt(self) -> Receipt | None:
@@ -200,9 +207,9 @@ class BulkSubmission:
 
     @property
     def is_complete(self) -> bool:
-        return not (self.is_halted or self.unresolved)
+        return not (self.is_halted or self.unresolved_requests)
 
-    def _unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
+    def _filter_unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
         return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
 
     @property
@@ -217,15 +224,17 @@ class BulkSubmission:
         Return 0 if it has already started or changes nothing, or if that needs an activation or a key. Raise like
         `send`.
         """
-        faculty_ids = {request.faculty_id for request in self.unresolved} | set(self.preview.changed_faculties)
-        if self.import_id or not faculty_ids or not self._target.config.logged.is_active:
+        faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
+        if self.import_id or not faculty_ids or not self._import_target.config.logged.is_active:
             return 0
         self._require_keys()
         role = self._starting_role(faculty_ids)
         if role is None:
             return 0
         import_id = str(uuid4())
-        request = DirectoryRequest(import_id, ImportStarted(import_id, self._target.term, tuple(sorted(faculty_ids))))
+        request = DirectoryRequest(
+            import_id, ImportStarted(import_id, self._import_target.term, tuple(sorted(faculty_ids)))
+        )
         with context() as sockets:
             answer = self._ask_primary(request, role, sockets)
         if isinstance(answer, Res) and answer.status != ACCEPTED:
@@ -235,11 +244,13 @@ class BulkSubmission:
 
     def _starting_role(self, faculty_ids: Set[int]) -> Principal | None:
         """Return the role in which to start the import, or None if only programs' keys are on this machine."""
-        config = self._target.config
+        config = self._import_target.config
         if self._sender.key is not None or config.security != CURVE:
-            return self._operator or self._sender.key
+            return self._operator_principal or self._sender.key
         faculty = principals.faculty(min(faculty_ids)) if len(faculty_ids) == 1 else None
-        return next((role for role in (self._operator, faculty) if role and has_secret(config.keys, role)), None)
+        return next(
+            (role for role in (self._operator_principal, faculty) if role and has_secret(config.keys, role)), None
+        )
 
     def send(self, *, stops_on_signals: bool = True) -> None:
         """Change and move allocations as previewed, and submit the remaining requests.
@@ -249,44 +260,48 @@ class BulkSubmission:
         self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
         self.mismatches.clear()
         self._require_keys()
-        is_replaced = self._withdraw() and self._amend(self._amendments) and self._replace_allocations(stops_on_signals)
-        if not (is_replaced and self._amend(self._room_changes)):
+        is_replaced = (
+            self._withdraw_missing_rows()
+            and self._send_corrections(self._amendments)
+            and self._replace_allocations(stops_on_signals)
+        )
+        if not (is_replaced and self._send_corrections(self._room_changes)):
             self.is_halted = True
             return
         is_stalled = False
-        for number, step in enumerate(self._steps):
-            self._send(self._unresolved(step), stops_on_signals)
+        for number, step in enumerate(self._request_batches):
+            self._send_requests(self._filter_unresolved(step), stops_on_signals)
             # A failover can reorder the requests in flight. If a later step overtook one, it could take a planned room.
-            if unresolved := self._unresolved(step):
-                is_stalled = any(self._steps[number + 1 :]) and all(
+            if unresolved := self._filter_unresolved(step):
+                is_stalled = any(self._request_batches[number + 1 :]) and all(
                     row.transaction_id in self.results for row in unresolved
                 )
                 break
             if self._moves and not self._should_halt:
-                self._move(stops_on_signals)
-        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved)
+                self._apply_moves(stops_on_signals)
+        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests)
 
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""
         if self._sender.key is not None:
             return
-        for faculty_id in {request.faculty_id for request in self.unresolved}:
-            self._security(faculty_id)
+        for faculty_id in {request.faculty_id for request in self.unresolved_requests}:
+            self._credentials_for_faculty(faculty_id)
         if self._moves:
-            security_of(self._target.config, self._mover)
+            security_of(self._import_target.config, self._require_operator)
         for faculty_id in self.preview.changed_faculties:
-            security_of(self._target.config, self._principal_for(faculty_id))
+            security_of(self._import_target.config, self._principal_for_faculty(faculty_id))
 
-    def _principal_for(self, faculty_id: int) -> Principal:
-        return self._operator or principals.faculty(faculty_id)
+    def _principal_for_faculty(self, faculty_id: int) -> Principal:
+        return self._operator_principal or principals.faculty(faculty_id)
 
-    def _attribution_as(self, role: Principal) -> Attribution:
-        return self._sender.attribution_as(role)._replace(import_id=self.import_id)
+    def _attribution_for_role(self, role: Principal) -> Attribution:
+        return self._sender.attribution_for_role(role)._replace(import_id=self.import_id)
 
     def _ask_primary(self, request: RegistrarRequest, principal: Principal, sockets: Context) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
-        request = attributed(request, self._attribution_as(principal))
-        answer, _ = ask_primary(self._target.config, request, self._sender.key_for(principal), sockets)
+        request = with_attribution(request, self._attribution_for_role(principal))
+        answer, _ = ask_primary(self._import_target.config, request, self._sender.key_principal_for(principal), sockets)
         _require_accepted_import(answer)
         if is_unanswered(answer):
             raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
@@ -295,15 +310,15 @@ class BulkSubmission:
         self._change_receipts.append(answer.receipt)
         return answer
 
-    def _withdraw(self) -> bool:
+    def _withdraw_missing_rows(self) -> bool:
         """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
         with context() as sockets:
             while self._withdrawals:
                 transaction_id, faculty_id, *_, is_denied = self._withdrawals[0]
                 if is_denied:
-                    principal = self._principal_for(faculty_id)
+                    principal = self._principal_for_faculty(faculty_id)
                     command = CorrectPlacements(
-                        str(uuid4()), self._target.term, str(principal), ROW_MISSING,
+                        str(uuid4()), self._import_target.term, str(principal), ROW_MISSING,
                         dismisses=((faculty_id, transaction_id),),
                     )  # fmt: skip
                     answer = self._ask_primary(correction_request(command), principal, sockets)
@@ -311,18 +326,18 @@ class BulkSubmission:
                         self.moves_refused = answer.reason or answer.status
                         return False
                 else:
-                    self._release(transaction_id, faculty_id, ROW_MISSING, sockets)
+                    self._release_allocation(transaction_id, faculty_id, ROW_MISSING, sockets)
                 self.withdrawn.add(self._withdrawals.popleft().transaction_id)
         return True
 
-    def _amend(self, corrections: deque[CorrectPlacements]) -> bool:
+    def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
         """Send corrections, removing each once it is applied. Return whether all were applied."""
         with context() as sockets:
             while corrections:
                 batch, changes = corrections[0].amendments, corrections[0].changes
-                principal = self._principal_for((batch or changes)[0].faculty_id)
+                principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
                 command = corrections[0]._replace(
-                    term=self._target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
+                    term=self._import_target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
                 )
                 answer = self._ask_primary(correction_request(command), principal, sockets)
                 if isinstance(answer, Res):
@@ -342,42 +357,47 @@ class BulkSubmission:
         while self._replacements and not self._should_halt:
             index, replaced_allocations = self._replacements[0]
             requests = [] if rows[index].seq else [rows[index].wish]
-            self._send(self._unresolved(requests), stops_on_signals)
-            if self._unresolved(requests):
+            self._send_requests(self._filter_unresolved(requests), stops_on_signals)
+            if self._filter_unresolved(requests):
                 return False
             is_accepted = all(self.results[request.transaction_id].status == ACCEPTED for request in requests)
-            if is_accepted and not self._amend(self._exceptions[index]):
+            if is_accepted and not self._send_corrections(self._exception_corrections[index]):
                 return False
             for allocation in replaced_allocations:
                 successors = [
                     row.result if row.seq else self.results.get(row.wish.transaction_id)
-                    for row in self._rows_by_former[allocation]
+                    for row in self._rows_by_superseded_allocation[allocation]
                 ]
                 if all(response is not None and response.status == ACCEPTED for response in successors):
                     with context() as sockets:
-                        self._release(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
+                        self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
             self._replacements.popleft()
         return not self._replacements
 
-    def _release(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
+    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
         request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
-        answer = self._ask_primary(request, self._principal_for(faculty_id), sockets)
+        answer = self._ask_primary(request, self._principal_for_faculty(faculty_id), sockets)
         if not isinstance(answer, Res) or answer.code != RELEASED:
             raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
 
     @property
-    def _mover(self) -> Principal:
-        assert self._operator is not None, "moving allocations requires an operator"
-        return self._operator
+    def _require_operator(self) -> Principal:
+        assert self._operator_principal is not None, "moving allocations requires an operator"
+        return self._operator_principal
 
-    def _move(self, stops_on_signals: bool) -> None:
+    def _apply_moves(self, stops_on_signals: bool) -> None:
         """Apply all moves in one correction, and refresh the results that they outdate."""
         changes = tuple(move.change for move in self._moves)
         correction = CorrectPlacements(
-            self._moves_id, self._target.term, str(self._mover), MOVED_FOR_LIST, changes=changes, since=self._first_day
+            self._moves_transaction_id,
+            self._import_target.term,
+            str(self._require_operator),
+            MOVED_FOR_LIST,
+            changes=changes,
+            since=self._first_day,
         )
         with context() as sockets:
-            answer = self._ask_primary(correction_request(correction), self._mover, sockets)
+            answer = self._ask_primary(correction_request(correction), self._require_operator, sockets)
         if isinstance(answer, Res):
             self.moves_refused = answer.reason or answer.status
             return
@@ -388,9 +408,9 @@ class BulkSubmission:
             for change in changes
             if change.transaction_id in self.results and change.transaction_id in self._requests
         ]
-        self._send([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
+        self._send_requests([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
 
-    def _send(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
+    def _send_requests(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests in order."""
         if self._sender.client is None:
             self._send_through_faculties(unresolved, stops_on_signals)
@@ -398,12 +418,12 @@ class BulkSubmission:
         # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
         for batch in (unresolved[:1], unresolved[1:]):
             if not self._should_halt:
-                requests = [(request.faculty_id, self._request(request)) for request in batch]
-                send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record)
+                requests = [(request.faculty_id, self._build_program_request(request)) for request in batch]
+                send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record_result)
 
     def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests to the faculty processes, sending each faculty's first one on its own."""
-        config = self._target.config
+        config = self._import_target.config
         first_requests = {request.faculty_id: request for request in reversed(unresolved)}
         with context() as sockets:
             for first, requests in groupby(
@@ -412,56 +432,63 @@ class BulkSubmission:
                 if self._should_halt:
                     return
                 if first is not None:
-                    self._send_first(first, sockets)
+                    self._send_first_request(first, sockets)
                 else:
                     batch = [
-                        concurrent_requests.RequestToSend(config.faculty(request.faculty_id), self._request(request))
+                        concurrent_requests.RequestToSend(
+                            config.faculty(request.faculty_id), self._build_program_request(request)
+                        )
                         for request in requests
                     ]
                     ask_in_order(
-                        batch, config.timing.answer_ms, sockets, self._security, self._at_once_max, self._record,
-                        stops_on_signals=stops_on_signals, keeps_order=self._keeps_order,
+                        batch, config.timing.answer_ms, sockets, self._credentials_for_faculty, self._max_in_flight, self._record_result,
+                        stops_on_signals=stops_on_signals, keeps_order=self._preserves_request_order,
                     )  # fmt: skip
                     if any(request.request.transaction_id not in self.results for request in batch):
                         return
 
-    def _send_first(self, request: ImportedRequest, sockets: Context) -> None:
+    def _send_first_request(self, request: ImportedRequest, sockets: Context) -> None:
         """Send a faculty's first request, to fail early with CommandExit if the faculty is unreachable."""
-        faculty, answer_ms = self._target.config.faculty(request.faculty_id), self._target.config.timing.answer_ms
-        security = self._security(faculty.id)
-        response, _ = ask_faculty(self._request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets)
+        faculty, answer_ms = (
+            self._import_target.config.faculty(request.faculty_id),
+            self._import_target.config.timing.answer_ms,
+        )
+        security = self._credentials_for_faculty(faculty.id)
+        response, _ = ask_faculty(
+            self._build_program_request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets
+        )
         if response.code in (NOT_REACHED, NOT_LET_IN):
             raise CommandExit(f"{response.reason}", UNREACHABLE)
-        self._record(faculty.id, response)
+        self._record_result(faculty.id, response)
 
-    def _request(self, request: ImportedRequest) -> ProgramRequest:
-        request = self._originals.get(request.transaction_id, request)
-        attribution = self._attribution_as(principals.program(request.faculty_id))
+    def _build_program_request(self, request: ImportedRequest) -> ProgramRequest:
+        request = self._original_requests.get(request.transaction_id, request)
+        attribution = self._attribution_for_role(principals.program(request.faculty_id))
         return ProgramRequest(
-            request.program, request.classrooms, request.labs, self._target.term, request.transaction_id,
-            fit=as_sent(request.fit, self._since), planned=self._planned_rooms.get(request.transaction_id),
+            request.program, request.classrooms, request.labs, self._import_target.term, request.transaction_id,
+            fit=requirements_to_send(request.fit, self._effective_date), planned=self._planned_rooms.get(request.transaction_id),
             attribution=attribution if any(attribution) else None,
         )  # fmt: skip
 
-    def _at_once_max(self, request: concurrent_requests.RequestToSend) -> int:
+    def _max_in_flight(self, request: concurrent_requests.RequestToSend) -> int:
         """Return how many requests may be in flight.
 
         A request with meeting times goes alone until a result has shown that its faculty supports them, because an
         older faculty takes the rooms for the whole week.
         """
-        is_understood = request.faculty.id in self._supports_hours or not (request.request.fit or ANY).hours
+        is_understood = request.faculty.id in self._faculties_supporting_hours or not (request.request.fit or ANY).hours
         return AT_ONCE_MAX if is_understood else 1
 
-    def _keeps_order(self, faculty: FacultyConfig) -> bool:
+    def _preserves_request_order(self, faculty: FacultyConfig) -> bool:
         """Return whether a faculty's requests share one connection to the server and bypass its worker pool."""
-        return faculty.pattern == "async" and self._target.config.workers_for == "lbb"
+        return faculty.pattern == "async" and self._import_target.config.workers_for == "lbb"
 
-    def _record(self, faculty_id: int, response: Res) -> bool:
+    def _record_result(self, faculty_id: int, response: Res) -> bool:
         """Record a result and return whether to continue submitting. Raise ImportRefused."""
         _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
         self.results[response.transaction_id] = response
-        self._progress(len(self.results))
+        self._on_progress(len(self.results))
         request, previewed_result = (
             self._requests[response.transaction_id],
             self.previewed_results.get(response.transaction_id),
@@ -470,9 +497,13 @@ class BulkSubmission:
             if lacks_hours(request.fit, response.fit):
                 self.takes_whole_week = True
             else:
-                self._supports_hours.add(faculty_id)
-        is_new = response.transaction_id not in self._originals
-        if response.status == ACCEPTED and is_new and (note := ignored_note(self._request(request), response)):
+                self._faculties_supporting_hours.add(faculty_id)
+        is_new = response.transaction_id not in self._original_requests
+        if (
+            response.status == ACCEPTED
+            and is_new
+            and (note := ignored_requirements_warning(self._build_program_request(request), response))
+        ):
             self.ignored_notes[response.transaction_id] = note
         is_amended = response.transaction_id in self.amended
         if (
@@ -486,7 +517,7 @@ class BulkSubmission:
         return not self._should_halt
 
 
-def _with_ids(corrections: Iterable[CorrectPlacements]) -> deque[CorrectPlacements]:
+def _assign_transaction_ids(corrections: Iterable[CorrectPlacements]) -> deque[CorrectPlacements]:
     return deque(correction._replace(transaction_id=str(uuid4())) for correction in corrections)
 
 
@@ -496,7 +527,7 @@ def _require_accepted_import(answer: RegistrarAnswer) -> None:
 
 
 def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, ...]:
-    return result.status, result.classrooms, result.labs, result.mobile, is_amended and set(rooms_now(result))
+    return result.status, result.classrooms, result.labs, result.mobile, is_amended and set(current_rooms(result))
 
 
 def _is_unresolved(response: Res | None) -> bool:

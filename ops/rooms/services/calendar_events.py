@@ -27,7 +27,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import WHOLE_DAYS, Times
-from projections.rooms.domain.term_calendar import TermCalendar, occupied
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 
 TimeOfDay: TypeAlias = tuple[int, int]
 """A start and an end, in minutes since local midnight."""
@@ -77,15 +77,17 @@ def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarE
     calendar = term.calendar
     assert calendar is not None, "only a term with dates has meeting dates"
 
-    def events_of(version: SectionVersion) -> Iterator[CalendarEvent]:
+    def events_of_version(version: SectionVersion) -> Iterator[CalendarEvent]:
         positions: dict[date, int] = {}
         for meeting in _weekly_meetings(version, calendar):
             time = None if version.is_all_week else meeting.time
             for day, rooms in meeting.rooms.items():
                 position = positions[day] = positions.get(day, 0) + 1
-                yield CalendarEvent(f"{section.id}-{_compact(day)}-{position}", day, time, rooms)
+                yield CalendarEvent(f"{section.id}-{_format_compact_date(day)}-{position}", day, time, rooms)
 
-    return _in_rooms(_current_and_cancelled(section, map(events_of, section.versions)), term.rooms)
+    return _filter_events_by_room(
+        _current_and_cancelled_events(section, map(events_of_version, section.versions)), term.rooms
+    )
 
 
 def weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
@@ -108,18 +110,18 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
             event for time, each_series in series.items()
             for event in _series_events(each_series, by_time[time], version, calendar, first, last)
         ])  # fmt: skip
-    return _in_rooms(_current_and_cancelled(section, versions), term.rooms)
+    return _filter_events_by_room(_current_and_cancelled_events(section, versions), term.rooms)
 
 
 @lru_cache(maxsize=1)
 def _assumed_calendar(first: date, last: date) -> TermCalendar:
     """Return the calendar of a term without dates. A series continues beyond its at most WEEKS_MAX weeks."""
-    week_one = TermCalendar(first, first).week_one
+    week_one = TermCalendar(first, first).week_one_start
     return TermCalendar(first, min(last, week_one + timedelta(days=-1, weeks=WEEKS_MAX)))
 
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
-    requested = occupied(calendar, version.meetings, is_weekly(version.hours))
+    requested = times_within_term(calendar, version.meetings, is_weekly(version.hours))
     placements = sorted(version.placements, key=lambda placement: name_sort_key(placement[0]))
     for start, end, meeting_weeks in spans_of(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
@@ -128,7 +130,7 @@ def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterato
         weeks = meeting_weeks & requested.weeks_during(start, end)
         usual_rooms = tuple(dict.fromkeys(room for room, room_weeks in placed if room_weeks & weeks))
         is_constant = all(room_weeks & weeks in (0, weeks) for _, room_weeks in placed)
-        for week, day in _dates(calendar.date_of(1, weekday), weeks):
+        for week, day in _weeks_with_dates(calendar.date_of(1, weekday), weeks):
             rooms[day] = (
                 usual_rooms
                 if is_constant
@@ -138,7 +140,7 @@ def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterato
 
 
 @lru_cache(maxsize=1_024)
-def _dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]:
+def _weeks_with_dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]:
     """Return each of the weeks with its date, on the weekday of `first`, which is in week 1."""
     return [(week, first + timedelta(weeks=week.bit_length() - 1)) for week in each_week(weeks)]
 
@@ -189,7 +191,7 @@ def _series_events(
             elif is_constant:
                 dates[f"{series.uid}-{DAYS[meeting.weekday]}", rooms].append(day)
             else:
-                yield CalendarEvent(f"{series.uid}-{_compact(day)}", day, time, rooms)
+                yield CalendarEvent(f"{series.uid}-{_format_compact_date(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
         start, end_date = min(days), last if is_open_ended else max(days)
         weekdays, meeting_days = sorted({day.weekday() for day in days}), set(days)
@@ -198,7 +200,7 @@ def _series_events(
         yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, end_date, excluded_days))
 
 
-def _current_and_cancelled(
+def _current_and_cancelled_events(
     section: CalendarSection, events_by_version: Iterable[Iterable[CalendarEvent]]
 ) -> list[CalendarEvent]:
     """Return the events of the last version and, as cancelled, the others, each with its summary and stamp."""
@@ -218,7 +220,7 @@ def _current_and_cancelled(
     return [*current.values(), *cancelled.values()]
 
 
-def _in_rooms(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
+def _filter_events_by_room(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
     """Return the events in some rooms, without their other rooms. None selects all events."""
     if rooms is None:
         return all_events
@@ -230,5 +232,5 @@ def _in_rooms(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[Cale
 
 
 @lru_cache(maxsize=1_024)
-def _compact(day: date) -> str:
+def _format_compact_date(day: date) -> str:
     return day.isoformat().replace("-", "")

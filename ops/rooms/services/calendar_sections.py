@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -78,21 +78,21 @@ def select_sections(
     rooms = None
     positions: Iterable[int] = term_history.given
     if room is not None or building is not None:
-        rooms = _single_rooms(term_history, room, building)
+        rooms = _selected_single_room_ids(term_history, room, building)
         positions = [
             index
             for index, candidate in enumerate(catalog.rooms)
             if set(candidate.parts or (candidate.id,)) & set(rooms)
         ]
     sections = tuple(
-        _section(history, term_history, row) for row in _confirmed_rows(history, term_history, positions)
-        if program is None or program in _programs(history, row)
+        _build_calendar_section(history, term_history, row) for row in _confirmed_rows(history, term_history, positions)
+        if program is None or program in _program_names(history, row)
     )  # fmt: skip
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 
 
-def _single_rooms(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:
-    candidates = [single.id for single in term.catalog.single if building in (None, single.building)]
+def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:
+    candidates = [single.id for single in term.catalog.single_rooms if building in (None, single.building)]
     if room is None:
         return tuple(candidates)
     position = term.position_of(room)  # a feed may use a room's former name
@@ -100,7 +100,7 @@ def _single_rooms(term: TermRoomHistory, room: str | None, building: str | None)
     return tuple(candidate for candidate in candidates if candidate in parts)
 
 
-def select_for_feed(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
+def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
     """Return the sections of a room, building or program in all open terms that have dates."""
     return tuple(select_sections(history, term, **{kind: name}) for term in feed_terms(history))
 
@@ -114,17 +114,17 @@ def feed_terms(history: RequestHistory) -> list[str]:
     ]
 
 
-def find_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:
+def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:
     """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
     terms = [history.terms[term_name] for term_name in term_names]
     if kind == PROGRAM:
         rows = (row for term in terms for row in _confirmed_rows(history, term, term.given))
-        names = {*history.programs.values(), *(term_name for row in rows for term_name in _programs(history, row))}
+        names = {*history.programs.values(), *(term_name for row in rows for term_name in _program_names(history, row))}
     else:
-        names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.offered}
+        names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.current_rooms}
     if text in names:
         return text
-    return min((term_name for term_name in names if spelling(term_name) == spelling(text)), default=None)
+    return min((term_name for term_name in names if normalize_name(term_name) == normalize_name(text)), default=None)
 
 
 def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: Iterable[int]) -> list[int]:
@@ -134,16 +134,16 @@ def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: I
     for position in positions:
         marks.update(term.given.get(position, ()), (move.mark for move in term.moved.get(position, ())))
     rows = sorted(row for row in {mark // 2 for mark in marks} if 0 < history.answered[row] <= seq)
-    return [row for row in rows if not history.ending_at(row, seq) or history.past_placements(row, seq)]
+    return [row for row in rows if not history.ending_seq_at(row, seq) or history.past_placements(row, seq)]
 
 
-def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
+def _program_names(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program, and its further names with and without their last word."""
-    names = (history.wish_of(row).fit or ANY).further_names
+    names = (history.parameters_of(row).fit or ANY).further_names
     return history.program_of(row), *names, *(name.rpartition(" ")[0] or name for name in names)
 
 
-def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
+def _build_calendar_section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
     confirmed = history.answered[row]
     own_seqs = [confirmed, *(version.seq for version in history.versions.get(row, ())[1:])]
     for reinstatement in history.reinstatements.get(row, ()):
@@ -151,18 +151,20 @@ def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> Calend
     if history.dated_release_at(row, history.seq):
         own_seqs.append(history.ended[row])
     own_seqs.sort()
-    term_seqs = [seq for seq in (*term.dated_seqs, *term.relisted_seqs) if seq > confirmed]
+    term_seqs = [seq for seq in (*term.date_change_seqs, *term.catalog_change_seqs) if seq > confirmed]
     stamps = {
         seq: ChangeStamp(sequence, history.ts_us(seq)) for sequence, seq in enumerate(sorted((*own_seqs, *term_seqs)))
     }
     return CalendarSection(
         id=f"{history.transaction_id(row)}-{history.decided[row]}",
-        versions=tuple(_version(booking_at(history, row, seq), term.catalog, stamps[seq]) for seq in own_seqs),
+        versions=tuple(
+            _build_section_version(booking_at(history, row, seq), term.catalog, stamps[seq]) for seq in own_seqs
+        ),
         term_stamp=stamps[max(term_seqs, default=confirmed)],
     )
 
 
-def _version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
+def _build_section_version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
     """Describe a booking with the room names of `catalog`, which is the current one."""
     requirements = booking.requirements
     placements = []

@@ -55,7 +55,7 @@ def dry_run(state: Fold, command: BookingCommand, today: date | None = None) -> 
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
     answer, effects = preview_change(machine, command, today)
-    reported_keys = _always_reported(command)
+    reported_keys = _sections_always_reported(command)
     effects = [effect for effect in effects if not effect.is_empty or effect.key in reported_keys]
     unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
     if not unplaced_by_section or not isinstance(command, CorrectPlacements):
@@ -67,7 +67,7 @@ def dry_run(state: Fold, command: BookingCommand, today: date | None = None) -> 
     for faculty_id, transaction_id in unplaced_by_section.keys() & {change[:2] for change in command.changes}:
         missing_times = unplaced_by_section[faculty_id, transaction_id]
         _, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
-        free_mask = free_rooms.free_during(missing_times.times, missing_times.hours) & catalog.open_to(faculty_id)
+        free_mask = free_rooms.free_during(missing_times.times, missing_times.hours) & catalog.rooms_open_to(faculty_id)
         allows_labs = bool(placements) and all(placement.as_lab for placement in placements)
         rooms = (catalog.rooms[position] for position in positions_in(free_mask))
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
@@ -80,13 +80,13 @@ def applied_effects(
 ) -> list[BookingEffect]:
     """Return the effects of a command that became event `seq`, which is 0 if nothing had to change."""
     effects = {effect.key: effect for effect in effects_of_event(history, seq, today)} if seq else {}
-    for key in _always_reported(command) - effects.keys():
+    for key in _sections_always_reported(command) - effects.keys():
         if (current := current_booking(history, *key)) is not None:
             effects[key] = effect_between(current[1], current[1], today)
     return sort_effects(list(effects.values()))
 
 
-def _always_reported(command: BookingCommand) -> set[SectionKey]:
+def _sections_always_reported(command: BookingCommand) -> set[SectionKey]:
     """Return the sections that a command amends or finds a room for. Users expect a result even if nothing changes."""
     if not isinstance(command, CorrectPlacements):
         return set()
@@ -94,7 +94,7 @@ def _always_reported(command: BookingCommand) -> set[SectionKey]:
     return searches | {amendment[:2] for amendment in command.amendments}
 
 
-def as_previewed(command: CorrectPlacements, preview: DryRun) -> CorrectPlacements:
+def pin_to_preview(command: CorrectPlacements, preview: DryRun) -> CorrectPlacements:
     """Return the correction with the results of its dry run, so that the servers apply exactly that or nothing."""
     assert isinstance(preview.answer, TermChangeResult), "a refused correction has no results"
     if command.exact:
@@ -117,7 +117,7 @@ def exact_amendment(key: SectionKey, old: Requirements, new: Requirements) -> Am
     return Amendment(*key, **changed_values or {"seats": new.seats})
 
 
-def with_alternative(command: CorrectPlacements, effect: BookingEffect, room: str) -> CorrectPlacements:
+def with_alternative_room(command: CorrectPlacements, effect: BookingEffect, room: str) -> CorrectPlacements:
     """Give a room to a section at the times at which a previewed correction would leave it without one."""
     assert effect.unplaced is not None
     key, changes = effect.key, list(command.changes)

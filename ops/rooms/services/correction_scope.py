@@ -47,7 +47,7 @@ class CorrectionScope(NamedTuple):
         time = now()
         return CorrectionScope(today=time.date(), minute=time.hour * 60 + time.minute)
 
-    def limit(
+    def apply_to_command(
         self, command: CorrectPlacements, calendar: TermCalendar | None, *, amends: bool = False
     ) -> CorrectPlacements:
         """Return the command limited to this scope. Raises InvalidCorrection."""
@@ -55,11 +55,11 @@ class CorrectionScope(NamedTuple):
         first, last, hours, *_ = self
         if first and last and calendar and not amends:  # the form that older servers understand too
             return command._replace(at=calendar.periods(first, last, hours))
-        return command._replace(at=(Period(hours),) if hours else None, **self._fields_of_command(calendar))
+        return command._replace(at=(Period(hours),) if hours else None, **self._command_date_fields(calendar))
 
-    def resolve(self, calendar: TermCalendar | None) -> DateScope:
+    def resolve_times(self, calendar: TermCalendar | None) -> DateScope:
         """Return the times to which the servers apply a valid scope."""
-        scope = date_scope(calendar, **self._fields_of_command(calendar))
+        scope = date_scope(calendar, **self._command_date_fields(calendar))
         return scope._replace(times=scope.times & Times.of(self.hours), is_default=False) if self.hours else scope
 
     def check(self, term: str, calendar: TermCalendar | None) -> None:
@@ -68,7 +68,7 @@ class CorrectionScope(NamedTuple):
             return
         if calendar is None:
             raise InvalidCorrection("undated", {"term": term})
-        default_first = self._default_day(calendar) or calendar.first
+        default_first = self._default_first_day(calendar) or calendar.first
         first, last = self.first or default_first, self.last or calendar.last
         if self.first is None and calendar.first <= last < first:
             raise InvalidCorrection("over", {"last": last})
@@ -83,15 +83,15 @@ class CorrectionScope(NamedTuple):
             values = {"day": outside[0], "first": calendar.first, "last": calendar.last}
             raise InvalidCorrection("outside", values, error.suggestion if first <= last else None) from None
 
-    def _default_day(self, calendar: TermCalendar | None) -> date | None:
+    def _default_first_day(self, calendar: TermCalendar | None) -> date | None:
         if self.today is None or self.first is not None or calendar is None:
             return None
         has_begun_today = self.today == calendar.first and self.minute > 0
-        return self.today if has_begun_today or calendar.has_past(self.today) else None
+        return self.today if has_begun_today or calendar.has_past_days(self.today) else None
 
-    def _fields_of_command(self, calendar: TermCalendar | None) -> dict[str, Any]:
+    def _command_date_fields(self, calendar: TermCalendar | None) -> dict[str, Any]:
         """Return the days of a command. A default without an effect is left out."""
-        today = self._default_day(calendar)
+        today = self._default_first_day(calendar)
         return {
             "since": str(today or ""),
             "since_minute": self.minute if today else 0,

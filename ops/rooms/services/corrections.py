@@ -9,7 +9,7 @@ from typing import NamedTuple, TypeAlias
 from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
 from projections.rooms.commands import Change, CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import Occupant, PlacedSection, PlacementQuery, occupants_of
@@ -33,56 +33,61 @@ class CorrectionBuilder:
         is_open = term is not None and term.opened_seq <= self.seq
         self.query = PlacementQuery(history, base.term, self.seq) if is_open else None
         self.calendar = self.query.calendar if self.query else None
-        self.base = scope.limit(base, self.calendar)
-        self._scope, self.date_scope = scope, scope.resolve(self.calendar)
-        offered = term.catalog_at(self.seq).offered if term and is_open else ()
-        self._parts = {room.id: frozenset(room.parts or (room.id,)) for room in offered}
-        self._ids = {spelling(room): room for room in self._parts}
+        self.base = scope.apply_to_command(base, self.calendar)
+        self._scope, self.date_scope = scope, scope.resolve_times(self.calendar)
+        offered = term.catalog_at(self.seq).current_rooms if term and is_open else ()
+        self._parts_by_room = {room.id: frozenset(room.parts or (room.id,)) for room in offered}
+        self._room_ids_by_spelling = {normalize_name(room): room for room in self._parts_by_room}
 
     @property
     def sections(self) -> Sequence[PlacedSection]:
         return self.query.sections if self.query else ()
 
-    def named(self, room: str) -> str:
+    def canonical_room_name(self, room: str) -> str:
         """Return a room's name as spelled in the term's catalog."""
-        return room if room in self._parts else self._ids.get(spelling(room), room)
+        return room if room in self._parts_by_room else self._room_ids_by_spelling.get(normalize_name(room), room)
 
     def parts_of(self, room: str) -> frozenset[str]:
         """Return the single rooms of which a room consists."""
-        return self._parts.get(self.named(room), frozenset((room,)))
+        return self._parts_by_room.get(self.canonical_room_name(room), frozenset((room,)))
 
     def occupants(self, rooms: Iterable[str], meeting_at: Hours = ()) -> list[Occupant]:
         """Return the sections that use any part of these rooms within the scope, and also at `meeting_at` if given."""
         parts = {part for room in rooms for part in self.parts_of(room)}
-        overlapping_rooms = {room for room, room_parts in self._parts.items() if parts & room_parts}
+        overlapping_rooms = {room for room, room_parts in self._parts_by_room.items() if parts & room_parts}
         occupants = occupants_of(self.sections, overlapping_rooms, self.date_scope)
         return [occupant for occupant in occupants if occupant.when.stored.overlaps(Times.of(meeting_at))]
 
     def move(self, room: str, destination: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
         """Move the occupants of a room to `destination` or, if that is None, to rooms that the servers choose."""
-        return self.base._replace(changes=self._departures(room, destination and self.named(destination), meeting_at))
+        return self.base._replace(
+            changes=self._moves_out_of_room(room, destination and self.canonical_room_name(destination), meeting_at)
+        )
 
     def swap(self, room: str, other: str) -> CorrectPlacements:
-        changes = *self._departures(room, self.named(other)), *self._departures(other, self.named(room))
+        changes = (
+            *self._moves_out_of_room(room, self.canonical_room_name(other)),
+            *self._moves_out_of_room(other, self.canonical_room_name(room)),
+        )
         return self.base._replace(changes=changes)
 
     def close(self, rooms: Sequence[str], *, move: bool) -> CorrectPlacements:
-        changes = _changes(self.occupants(rooms), None) if move else ()
-        return self.base._replace(closes=tuple(map(self.named, rooms)), changes=changes)
+        changes = _moves_for_occupants(self.occupants(rooms), None) if move else ()
+        return self.base._replace(closes=tuple(map(self.canonical_room_name, rooms)), changes=changes)
 
     def reopen(self, rooms: Sequence[str]) -> CorrectPlacements:
-        return self.base._replace(reopens=tuple(map(self.named, rooms)))
+        return self.base._replace(reopens=tuple(map(self.canonical_room_name, rooms)))
 
-    def _departures(self, room: str, destination: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
+    def _moves_out_of_room(self, room: str, destination: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
         if occupants := self.occupants([room], meeting_at):
-            return _changes(occupants, destination)
+            return _moves_for_occupants(occupants, destination)
         if self.date_scope.is_default:
             raise InvalidCorrection("unused_from_today", {"room": room})
         if self.date_scope.times == ALWAYS:
             raise InvalidCorrection("unused_at_hours" if meeting_at else "unused", {"room": room})
-        raise InvalidCorrection("unused_then", {"room": room}, self._nearest_meeting(room))
+        raise InvalidCorrection("unused_then", {"room": room}, self._nearest_meeting_date(room))
 
-    def _nearest_meeting(self, room: str) -> date | None:
+    def _nearest_meeting_date(self, room: str) -> date | None:
         """Return the next date on which a room is used at the scope's hours or, if there is none, the previous one."""
         if (first := self._scope.first) is None:
             return None
@@ -102,7 +107,7 @@ def nearest_day(days: Iterable[date], requested_day: date) -> date | None:
     return min(days, key=lambda day: (day < requested_day, abs(day - requested_day)), default=None)
 
 
-def _changes(occupants: Iterable[Occupant], destination: str | None) -> tuple[Change, ...]:
+def _moves_for_occupants(occupants: Iterable[Occupant], destination: str | None) -> tuple[Change, ...]:
     return tuple(
         Change(section.faculty_id, section.transaction_id, room, destination) for section, room, _ in occupants
     )
@@ -113,7 +118,7 @@ def room_search(base: CorrectPlacements, key: SectionKey) -> CorrectPlacements:
     return base._replace(changes=(PlacementChange(*key, "", None),), allow_unplaced=True)
 
 
-def sections_in(
+def sections_in_correction(
     history: RequestHistory, command: CorrectPlacements, seq: int | None = None
 ) -> dict[SectionKey, PlacedSection]:
     """Return the sections that a correction names, as they were after event `seq` or are now."""
@@ -130,17 +135,21 @@ class ConcurrentChange(NamedTuple):
     now: PlacedSection | None
 
 
-def conflicts(history: RequestHistory, command: CorrectPlacements, seq: int) -> list[ConcurrentChange]:
+def find_concurrent_changes(history: RequestHistory, command: CorrectPlacements, seq: int) -> list[ConcurrentChange]:
     """Return the sections of a correction that have changed since event `seq`."""
     if seq >= history.seq:
         return []
-    now = sections_in(history, command)
+    now = sections_in_correction(history, command)
     pairs = (
         ConcurrentChange(previewed_section, now.get(key))
-        for key, previewed_section in sections_in(history, command, seq).items()
+        for key, previewed_section in sections_in_correction(history, command, seq).items()
     )
-    return [pair for pair in pairs if pair.now is None or _state(pair.shown) != _state(pair.now)]
+    return [
+        pair
+        for pair in pairs
+        if pair.now is None or _comparable_section_state(pair.shown) != _comparable_section_state(pair.now)
+    ]
 
 
-def _state(section: PlacedSection) -> object:
+def _comparable_section_state(section: PlacedSection) -> object:
     return section.fit, [(room, dated_times.stored) for room, dated_times in section.placements]

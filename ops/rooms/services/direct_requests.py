@@ -31,7 +31,7 @@ def send_in_order(
     in_flight: dict[Future[Res], int] = {}
     should_continue = True
     while True:
-        for position in queue.take() if should_continue else ():
+        for position in queue.take_sendable() if should_continue else ():
             in_flight[client.submit(*requests[position])] = position
         if not in_flight:
             return

@@ -9,9 +9,9 @@ import msgspec
 from msgspec import Meta
 
 from ops.text.dates import dates_in_words
-from ops.text.effects import summary_of
+from ops.text.effects import summarize_meetings
 from ops.text.series_exceptions import exceptions_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings
 from projections.rooms.domain.requirements import dated_span_text
@@ -55,11 +55,11 @@ class SectionEffect(msgspec.Struct):
 
 
 def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
-    translate = texts_of("en")
+    translate = get_translations("en")
 
-    def changed(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
+    def changed_meeting_records(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
         return tuple(
-            ChangedMeetings(room, summary_of(dated_times, translate), _meeting_texts(dated_times))
+            ChangedMeetings(room, summarize_meetings(dated_times, translate), _meeting_texts(dated_times))
             for room, dated_times in groups
         )
 
@@ -74,24 +74,24 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             ],
             unplaced=effect.unplaced is not None,
             over_capacity=list(effect.over_capacity),
-            added=changed(effect.added),
-            removed=changed(effect.removed),
+            added=changed_meeting_records(effect.added),
+            removed=changed_meeting_records(effect.removed),
             exceptions=tuple(exceptions_in_words(effect, translate)),
         )
         for effect in effects
     ]
 
 
-def effect_fields(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
+def effects_to_json(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
     """Return the records as commands print them, without the tuples that are empty, such as `added`."""
 
-    def fields(record: msgspec.Struct) -> dict[str, Any]:
+    def non_empty_fields(record: msgspec.Struct) -> dict[str, Any]:
         return {name: value for name, value in msgspec.structs.asdict(record).items() if value != ()}
 
-    sections = list(map(fields, effect_records(effects)))
+    sections = list(map(non_empty_fields, effect_records(effects)))
     for section in sections:
         for name in section.keys() & {"moves", "added", "removed"}:
-            section[name] = list(map(fields, section[name]))
+            section[name] = list(map(non_empty_fields, section[name]))
     return sections
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from projections.rooms.domain.meeting_times import DAYS, clock, week_texts
+from projections.rooms.domain.meeting_times import DAYS, format_time_of_day, week_texts
 from projections.rooms.queries.timetable import Meeting
 from projections.rooms.queries.utilization import Utilization
 
@@ -16,29 +16,30 @@ BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
 FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")
 
 
-def row_of(meeting: Meeting) -> Mapping[str, Any]:
+def meeting_export_row(meeting: Meeting) -> Mapping[str, Any]:
     """Return a class meeting as a table row with the keys in COLUMNS."""
     is_all_week = meeting.day is None
     return {
         "day": None if meeting.day is None else DAYS[meeting.day],
-        "start": None if is_all_week else clock(meeting.start),
-        "end": None if is_all_week else clock(meeting.end),
+        "start": None if is_all_week else format_time_of_day(meeting.start),
+        "end": None if is_all_week else format_time_of_day(meeting.end),
         "room": meeting.room.id, "building": meeting.room.building,
         "program": meeting.program, "group": meeting.group or None, "seats": meeting.seats or None,
         "faculty": meeting.faculty, "weeks": ", ".join(week_texts(meeting.weeks)) or None,
     }  # fmt: skip
 
 
-def figures(utilization: Utilization) -> Sequence[float | None]:
+def utilization_figures(utilization: Utilization) -> Sequence[float | None]:
     """Return a utilization row's values (FIGURES): hours per week, and percentages of time used and seats filled."""
-    seats_percent = None if utilization.filled is None else _rounded(100 * utilization.filled)
+    seats_percent = None if utilization.filled is None else _round_to_tenths(100 * utilization.filled)
     hours, used, unknown = (
-        _rounded(minutes / 60) for minutes in (utilization.open, utilization.used, utilization.used - utilization.known)
+        _round_to_tenths(minutes / 60)
+        for minutes in (utilization.open, utilization.used, utilization.used - utilization.known)
     )
-    return hours, used, _rounded(100 * utilization.share), seats_percent, unknown
+    return hours, used, _round_to_tenths(100 * utilization.used_fraction), seats_percent, unknown
 
 
-def _rounded(value: float) -> float:
+def _round_to_tenths(value: float) -> float:
     """Round to one decimal place, returning an int for whole numbers."""
     tenths = round(value, 1)
     return int(tenths) if tenths.is_integer() else tenths

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from projections.rooms.commands import LIMIT_REACHED
-from projections.rooms.decisions.quotas import too_many_programs
+from projections.rooms.decisions.quotas import program_quota_refusal
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.planning.preview import ImportedRequest, PreviewRow
 
@@ -23,7 +23,7 @@ class ExceededLimit(NamedTuple):
         return f"{self.requests} of the requests would exceed a limit, the first on line {self.line}: {self.reason}"
 
 
-def exceeded_limit(
+def find_exceeded_limit(
     requests: Sequence[ImportedRequest], preview_rows: Sequence[PreviewRow] | None
 ) -> ExceededLimit | None:
     """Return the limit that an import would exceed, or None.
@@ -31,8 +31,8 @@ def exceeded_limit(
     Without a dry run (`preview_rows`), the cluster's usage is unknown, and only the file's own programs are counted.
     """
     if preview_rows is None:
-        reason = too_many_programs(Quotas()).reason
-        refusals = [(request.line, reason) for request in _beyond_faculty_limit(requests)]
+        reason = program_quota_refusal(Quotas()).reason
+        refusals = [(request.line, reason) for request in _find_exceeded_faculty_limit(requests)]
     else:
         refusals = [
             (row.wish.line, row.result.reason or "") for row in preview_rows if row.result.code == LIMIT_REACHED
@@ -40,7 +40,7 @@ def exceeded_limit(
     return ExceededLimit(len(refusals), *min(refusals)) if refusals else None
 
 
-def _beyond_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
+def _find_exceeded_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
     counts, allowed_programs, limit = Counter[int](), set[tuple[int, str]](), Quotas().programs_per_faculty_max
     for faculty_id, program in dict.fromkeys((request.faculty_id, request.program) for request in requests):
         counts[faculty_id] += 1

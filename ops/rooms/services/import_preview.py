@@ -45,10 +45,10 @@ def preview_import(
     )
 
 
-def unclear_names(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
+def unreadable_row_sections(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
     """Return the sections that the rows which could not be read stand for, as in `ListContext.unclear`."""
-    return frozenset(map(unclear_name, parsed_file.left_out))
+    return frozenset(map(unreadable_row_section, parsed_file.left_out))
 
 
-def unclear_name(row: SkippedRow) -> tuple[int | None, str]:
+def unreadable_row_section(row: SkippedRow) -> tuple[int | None, str]:
     return row.faculty_id, name_key(f"{row.program} {row.group}")

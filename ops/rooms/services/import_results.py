@@ -10,13 +10,13 @@ from typing import Final, NamedTuple
 
 from nodes.imports.requests import CrossListing, RequestImport
 from nodes.imports.sections import SkippedRow
-from nodes.rooms.wire import res_of
+from nodes.rooms.wire import result_message
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
-from ops.rooms.services.import_preview import unclear_name
+from ops.rooms.services.bulk_submit import BulkSubmission, current_rooms
+from ops.rooms.services.import_preview import unreadable_row_section
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.import_plans import other_times_in_words, section_name
-from ops.text.meeting_times import listed
+from ops.text.meeting_times import join_with_and
 from ops.text.refusals import ENGLISH
 from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
 from ops.text.translations import Translations
@@ -93,20 +93,24 @@ class ImportReport:
         self._parsed_file, self._preview = parsed_file, preview
         self._translate, self._submission = translate, submission
         self.calendar = None if preview is None else preview.calendar
-        self._shortages = {} if preview is None else (submission.preview if submission else preview).unassigned
+        self._room_shortages = (
+            {} if preview is None else (submission.preview if submission else preview).unassigned_reasons
+        )
         if preview is None:
-            self.rows = [self._without_preview(request) for request in parsed_file.requests]
+            self.rows = [self._result_without_preview(request) for request in parsed_file.requests]
         else:
             latest_rows = (submission.preview if submission else preview).rows
-            self.rows = [self._row(index, row, latest_rows[index]) for index, row in enumerate(preview.rows)]
-        self.missing = list(map(self._missing, preview.missing if preview else ()))
-        self._unclear_bookings = defaultdict[tuple[int | None, str], list[UnpairedBooking]](list)
+            self.rows = [
+                self._build_row_result(index, row, latest_rows[index]) for index, row in enumerate(preview.rows)
+            ]
+        self.missing = list(map(self._missing_booking_result, preview.missing if preview else ()))
+        self._bookings_of_unreadable_rows = defaultdict[tuple[int | None, str], list[UnpairedBooking]](list)
         for key, booking in preview.unclear if preview else ():
-            self._unclear_bookings[key].append(booking)
-        self.unclear = list(map(self._unclear, parsed_file.left_out))
+            self._bookings_of_unreadable_rows[key].append(booking)
+        self.unclear = list(map(self._unreadable_row_result, parsed_file.left_out))
 
     @cached_property
-    def by_kind(self) -> Mapping[RowKind, Sequence[RowResult]]:
+    def results_by_kind(self) -> Mapping[RowKind, Sequence[RowResult]]:
         """All results by kind, including the kinds that do not occur."""
         groups: dict[RowKind, list[RowResult]] = {kind: [] for kind in RowKind}
         for row in (*self.rows, *self.missing, *self.unclear):
@@ -114,16 +118,16 @@ class ImportReport:
         return groups
 
     @property
-    def counts(self) -> Mapping[RowKind, int]:
-        return {kind: len(rows) for kind, rows in self.by_kind.items()}
+    def counts_by_kind(self) -> Mapping[RowKind, int]:
+        return {kind: len(rows) for kind, rows in self.results_by_kind.items()}
 
     @property
-    def displaced(self) -> Sequence[RowResult]:
+    def displaced_rows(self) -> Sequence[RowResult]:
         """The new rows that do not keep the rooms that they name."""
         return [row for row in self.rows if row.room_problem]
 
     @property
-    def offers_rooms(self) -> bool:
+    def would_keeping_rooms_matter(self) -> bool:
         """Whether keeping the file's rooms would make a difference."""
         if self._preview is not None and any(row.has_other_room for row in self._preview.rows):
             return True
@@ -134,38 +138,38 @@ class ImportReport:
         )
 
     @property
-    def newly_combined(self) -> Sequence[CrossListing]:
+    def newly_combined_classes(self) -> Sequence[CrossListing]:
         """The cross-listed classes that the import requests or changes."""
         rows = zip(self._parsed_file.requests, self.rows, strict=True)
         repeated_ids = {request.transaction_id for request, row in rows if row.is_repeated}
         return [group for group in self._parsed_file.combined if group.request.transaction_id not in repeated_ids]
 
-    def notes_of(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
+    def notes_for_kinds(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
         """Return the distinct notes on the rows of these kinds, each with its rows."""
         notes = defaultdict[str, list[RowResult]](list)
-        for row in (row for kind in kinds for row in self.by_kind[kind]):
+        for row in (row for kind in kinds for row in self.results_by_kind[kind]):
             for note in row.notes:
                 notes[note].append(row)
         return notes
 
-    def _without_preview(self, request: ImportedRequest) -> RowResult:
-        return self._row(0, row := PreviewRow(request, Result("", PENDING), False, 0, ()), row)
+    def _result_without_preview(self, request: ImportedRequest) -> RowResult:
+        return self._build_row_result(0, row := PreviewRow(request, Result("", PENDING), False, 0, ()), row)
 
-    def _row(self, index: int, first: PreviewRow, latest: PreviewRow) -> RowResult:
-        request, result = latest.wish, self._result(latest)
+    def _build_row_result(self, index: int, first: PreviewRow, latest: PreviewRow) -> RowResult:
+        request, result = latest.wish, self._current_result(latest)
         name = section_name(request.program, request.fit)
         former_rooms = list(dict.fromkeys(room for allocation in first.former for room in allocation.rooms))
         status, transaction_id, rooms = self._status_and_booking(latest, result, former_rooms)
         changes = [change_in_words(change, self.calendar, self._translate) for change in first.changes]
         has_problem = status not in (ACCEPTED, PENDING) or (status == ACCEPTED and not rooms)
-        shortage = self._shortages.get(index) if has_problem else None
+        shortage = self._room_shortages.get(index) if has_problem else None
         return RowResult(
-            self._kind(first, latest, status), request.line, name, status, request, transaction_id, rooms, former_rooms,
+            self._classify_row(first, latest, status), request.line, name, status, request, transaction_id, rooms, former_rooms,
             changes, reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
-            list(self._notes(first, latest, status)), other_times_in_words(shortage, self._translate, self.calendar),
-            result, first.is_known and not first.former, self._times(latest, result) if status == ACCEPTED else (),
+            list(self._row_notes(first, latest, status)), other_times_in_words(shortage, self._translate, self.calendar),
+            result, first.is_known and not first.former, self._booked_times(latest, result) if status == ACCEPTED else (),
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
-            self._room_problem(first, rooms) if status != PENDING else "",
+            self._describe_room_problem(first, rooms) if status != PENDING else "",
         )  # fmt: skip
 
     def _status_and_booking(
@@ -173,16 +177,16 @@ class ImportReport:
     ) -> tuple[str, str, Sequence[str]]:
         """Return a row's status, and the transaction id and rooms of the booking that it has afterwards."""
         status, transaction_id = PENDING if result is None else result.status, latest.wish.transaction_id
-        rooms: Sequence[str] = rooms_now(result) if result is not None and status == ACCEPTED else ()
+        rooms: Sequence[str] = current_rooms(result) if result is not None and status == ACCEPTED else ()
         if latest.is_released:
             status, rooms = CANCELED, ()
-        elif latest.former and self._changes_bookings and not rooms and status != ACCEPTED:
+        elif latest.former and self._may_change_bookings and not rooms and status != ACCEPTED:
             rooms, transaction_id = former_rooms, latest.former[0].transaction_id
         if latest.conflict is not None and status != PENDING:
             status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
         return status, transaction_id, rooms
 
-    def _room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
+    def _describe_room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
         if not request.keeps_room or request.room in rooms or row.is_known or row.former or row.conflict:
             return ""
@@ -190,38 +194,38 @@ class ImportReport:
             "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken", room=request.room
         )
 
-    def _times(self, row: PreviewRow, result: Result | Res | None) -> Hours:
+    def _booked_times(self, row: PreviewRow, result: Result | Res | None) -> Hours:
         """Return a row's booked meetings. A reply repeats those that its request first had."""
         return row.times or ((result and result.fit) or ANY).times
 
     @property
-    def _changes_bookings(self) -> bool:
+    def _may_change_bookings(self) -> bool:
         return self._preview is not None and self._preview.options.replaces is not False
 
-    def _result(self, row: PreviewRow) -> Result | Res | None:
+    def _current_result(self, row: PreviewRow) -> Result | Res | None:
         if self._submission is None:
             return row.result if row.result.status else None
         response = self._submission.results.get(row.wish.transaction_id)
         if row.seq or row.is_refused:
-            return row.result if response is None or row.is_refused else res_of(row.result, response.receipt)
+            return row.result if response is None or row.is_refused else result_message(row.result, response.receipt)
         return response
 
-    def _kind(self, first: PreviewRow, latest: PreviewRow, status: str) -> RowKind:
+    def _classify_row(self, first: PreviewRow, latest: PreviewRow, status: str) -> RowKind:
         if latest.conflict is not None:
             return RowKind.CONFLICTING
         if status not in (ACCEPTED, PENDING) and not latest.is_released:
             return RowKind.UNPLACED
-        if first.former and self._changes_bookings:
+        if first.former and self._may_change_bookings:
             return RowKind.CHANGED
         if first.is_known:
             return RowKind.UNCHANGED
         return RowKind.CHANGED if first.changes and not first.former else RowKind.NEW
 
-    def _notes(self, first: PreviewRow, latest: PreviewRow, status: str) -> Iterator[str]:
+    def _row_notes(self, first: PreviewRow, latest: PreviewRow, status: str) -> Iterator[str]:
         translate, calendar, request = self._translate, self.calendar, first.wish
         if latest.too_small:
             yield translate(
-                "imports.notes.too_small", rooms=listed(latest.too_small, translate), count=len(latest.too_small)
+                "imports.notes.too_small", rooms=join_with_and(latest.too_small, translate), count=len(latest.too_small)
             )
         for label in first.gone:
             yield translate("imports.notes.gone", label=label)
@@ -243,12 +247,12 @@ class ImportReport:
         if first.other_lists:
             bookings = allocations_in_words(first.other_lists, calendar, translate)
             yield translate("imports.notes.other_list", bookings=bookings)
-        if first.former and not self._changes_bookings:
+        if first.former and not self._may_change_bookings:
             yield translate("imports.notes.added", bookings=allocations_in_words(first.former, calendar, translate))
         elif first.is_amended and not first.changes:
             yield translate("imports.notes.caught_up")
-        if first.original and first.changes and (others := self._classmates(first.original, request)):
-            yield translate("imports.notes.shared", names=listed(sorted(others), translate))
+        if first.original and first.changes and (others := self._cross_listed_sections(first.original, request)):
+            yield translate("imports.notes.shared", names=join_with_and(sorted(others), translate))
         if first.alike:
             yield translate("imports.notes.alike", program=request.program, others=", ".join(first.alike))
         if (
@@ -258,11 +262,11 @@ class ImportReport:
         ):
             yield note if translate.language == ENGLISH else translate("plan.older")
 
-    def _classmates(self, original: ImportedRequest, request: ImportedRequest) -> set[str]:
+    def _cross_listed_sections(self, original: ImportedRequest, request: ImportedRequest) -> set[str]:
         """Return the other sections of a row's cross-listed class. A row with all its names may have a new one."""
         return set(original.names) - set(request.names) if len(original.names) > len(request.names) else set()
 
-    def _missing(self, booking: UnpairedBooking) -> RowResult:
+    def _missing_booking_result(self, booking: UnpairedBooking) -> RowResult:
         assert self._preview is not None
         if self._submission is None:
             is_withdrawn = self._preview.options.releases_missing
@@ -275,8 +279,8 @@ class ImportReport:
             () if is_withdrawn else booking.rooms, booking.rooms,
         )  # fmt: skip
 
-    def _unclear(self, row: SkippedRow) -> RowResult:
-        bookings = self._unclear_bookings.get(unclear_name(row), [])
+    def _unreadable_row_result(self, row: SkippedRow) -> RowResult:
+        bookings = self._bookings_of_unreadable_rows.get(unreadable_row_section(row), [])
         rooms = list(dict.fromkeys(room for booking in bookings for room in booking.rooms))
         remarks = [remark._replace(lines=(), sheet=None) for remark in row.why]
         return RowResult(

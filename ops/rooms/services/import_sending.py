@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final, Protocol
 
 from ops.rooms.services.bulk_submit import BulkSubmission
-from ops.rooms.services.preview_mismatches import MismatchCause, options_for_rest
+from ops.rooms.services.preview_mismatches import MismatchCause, options_for_remaining_rows
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportOptions, ListPreview
 
@@ -55,24 +55,24 @@ def send_import(
         if preview is None:
             submission.is_halted = True
             return
-        submission.follow(preview)
+        submission.adopt_preview(preview)
     for attempt in itertools.count(1):
-        unresolved_count = len(submission.unresolved)
+        unresolved_count = len(submission.unresolved_requests)
         causes = front_end.send(submission)
         if submission.is_complete or submission.takes_whole_week:
             return
         if not (submission.is_halted and (submission.mismatches or submission.moves_refused is not None)):
-            if resumes and len(submission.unresolved) < unresolved_count:
+            if resumes and len(submission.unresolved_requests) < unresolved_count:
                 continue  # a failover only interrupted the list
             return
         if is_unattended and attempt > REPLANS_MAX:
             return
-        options = options_for_rest(submission.preview.options, causes)
-        if all(booking.transaction_id in submission.withdrawn for booking in submission.preview.withdrawn):
+        options = options_for_remaining_rows(submission.preview.options, causes)
+        if all(booking.transaction_id in submission.withdrawn for booking in submission.preview.withdrawn_bookings):
             options = options._replace(releases_missing=False)  # only what the first preview showed is released
         if is_unattended and attempt == REPLANS_MAX:
             options, submission.pauses_on_mismatch = options._replace(move=False), False
         preview = front_end.replan(options, submission.preview)
         if preview is None:
             return
-        submission.follow(preview)
+        submission.adopt_preview(preview)

@@ -38,7 +38,7 @@ class UndoStep(NamedTuple):
             return ReinstateRequest(*fields, command.released_seq, attribution)
         return ReleaseRequest(*fields, by_import=True, attribution=attribution)
 
-    def refused(self, answer: object) -> list[ImportChange]:
+    def refused_changes(self, answer: object) -> list[ImportChange]:
         """Return the changes with their obstacle if `answer` is a refusal, and otherwise none."""
         if not isinstance(answer, Result | Res) or answer.code == RELEASED:
             return []
@@ -56,7 +56,7 @@ class UndoPlan(NamedTuple):
     steps: Sequence[UndoStep]
     left_alone: Sequence[ImportChange]
 
-    def outcome(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
+    def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
         refused_keys = {change[:2] for change in refused}
         undone = [change for step in self.steps for change in step.changes if change[:2] not in refused_keys]
@@ -91,7 +91,7 @@ def _find_broken_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Ob
     return obstacles
 
 
-def _with_blockers(change: ImportChange, candidates: Iterable[ImportChange]) -> list[ImportChange]:
+def _change_with_blockers(change: ImportChange, candidates: Iterable[ImportChange]) -> list[ImportChange]:
     """Return a change, the candidates that occupy its former rooms, those that occupy theirs, and so on."""
     occupants = defaultdict[int, list[tuple[Times, ImportChange]]](list)
     for candidate in candidates:
@@ -111,7 +111,7 @@ class _Attempt:
     """Apply as many changes as possible to a dry run."""
 
     def __init__(self, dry_run: DryRun, term: str, actors: Mapping[int, str]) -> None:
-        self._dry_run, self._term, self._actors = dry_run, term, actors
+        self._dry_run, self._term, self._actors_by_faculty = dry_run, term, actors
         self._steps: list[UndoStep] = []
 
     def run(self, changes: Sequence[ImportChange]) -> UndoPlan:
@@ -121,11 +121,15 @@ class _Attempt:
         while pending:
             refused = []
             for action in UndoAction:
-                for actor in sorted(set(self._actors.values())):
-                    own = [item for item in pending if item.action == action and self._actors[item.faculty_id] == actor]
+                for actor in sorted(set(self._actors_by_faculty.values())):
+                    own = [
+                        item
+                        for item in pending
+                        if item.action == action and self._actors_by_faculty[item.faculty_id] == actor
+                    ]
                     size = BOOKINGS_PER_CORRECTION if action in (UndoAction.DISMISS, UndoAction.REVERSE) else 1
                     for start in range(0, len(own), size):
-                        refused += self._try(own[start : start + size], actor)
+                        refused += self._try_changes(own[start : start + size], actor)
             if len(refused) == len(pending):
                 refused = self._try_swaps(refused)
             is_stuck, pending = len(refused) == len(pending), refused
@@ -139,29 +143,31 @@ class _Attempt:
         for change in refused:
             if change[:2] not in remaining:
                 continue
-            group = _with_blockers(change, remaining.values())
-            actors = {self._actors[member.faculty_id] for member in group}
-            if group[1:] and len(actors) == 1 and not self._try_together(group, actors.pop()):
+            group = _change_with_blockers(change, remaining.values())
+            actors = {self._actors_by_faculty[member.faculty_id] for member in group}
+            if group[1:] and len(actors) == 1 and not self._try_in_one_step(group, actors.pop()):
                 for member in group:
                     del remaining[member[:2]]
         return list(remaining.values())
 
-    def _try(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
+    def _try_changes(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
         """Apply changes in one step, or else one by one. Return those that were refused."""
-        refused = self._try_together(changes, actor)
+        refused = self._try_in_one_step(changes, actor)
         if refused and len(changes) > 1:
-            return [refusal for change in changes for refusal in self._try_together([change], actor)]
+            return [refusal for change in changes for refusal in self._try_in_one_step([change], actor)]
         return refused
 
-    def _try_together(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
+    def _try_in_one_step(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
         changes = [change._replace(obstacle=None) for change in changes]
-        step = UndoStep(self._command(changes, actor), changes)
-        refused = step.refused(self._dry_run.execute(step.command))
+        step = UndoStep(self._build_undo_command(changes, actor), changes)
+        refused = step.refused_changes(self._dry_run.execute(step.command))
         if not refused:
             self._steps.append(step)
         return refused
 
-    def _command(self, changes: Sequence[ImportChange], actor: str) -> Release | Reinstate | CorrectPlacements:
+    def _build_undo_command(
+        self, changes: Sequence[ImportChange], actor: str
+    ) -> Release | Reinstate | CorrectPlacements:
         first = changes[0]
         if first.action == UndoAction.WITHDRAW:  # without a day, so that no past meeting of the wrong list remains
             return Release(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, by_import=True)

@@ -11,18 +11,18 @@ from nodes.config.cluster import ClusterConfig, LoggedSettings
 from ops.cluster.status_polling import fetch_status
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command
-from ops.terminal.output import printable
+from ops.terminal.output import printable_text
 
 if TYPE_CHECKING:
     from projections.rooms.history.store import RequestHistory
 
 
-def settings_in(history: RequestHistory) -> LoggedSettings:
+def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
     directory = history.directory
     return LoggedSettings(directory.is_active, directory.current_term, dict(directory.faculties))
 
 
-def ask_for_settings(config: ClusterConfig) -> LoggedSettings | None:
+def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
     """Return the settings of the primary, or else of any server that responds, or None."""
     settings = None
     # A local server answers or refuses at once, whereas a lost machine costs a timeout.
@@ -39,14 +39,14 @@ def ask_for_settings(config: ClusterConfig) -> LoggedSettings | None:
 
 def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
     """Load a cluster's configuration with the settings of its servers or, if they are down, of the local log."""
-    config = cluster.configuration()
-    settings = ask_for_settings(config)
+    config = cluster.load_configuration()
+    settings = fetch_logged_settings(config)
     if settings is None:
-        from ops.log.most_recent_log import from_longest_log  # slow to import, and rarely needed
+        from ops.log.most_recent_log import query_longest_log  # slow to import, and rarely needed
         from projections.rooms.history.store import RequestHistory
 
         with suppress(CommandExit, LogError, OSError):
-            settings = from_longest_log(cluster, RequestHistory(), settings_in, quiet=True)
+            settings = query_longest_log(cluster, RequestHistory(), logged_settings_from_history, quiet=True)
     return replace(config, logged=settings or LoggedSettings())
 
 
@@ -55,7 +55,7 @@ def ignored_term_warning(config: ClusterConfig, cluster_option: str) -> str | No
     if config.current_term == config.term:
         return None
     command = pasteable_command("term use", [config.term], cluster_option)
-    return printable(
+    return printable_text(
         f"warning: aulario.toml has the term {config.term}, but the current term is {config.current_term}; "
         f"update the file, or run `{command}`"
     )

@@ -33,11 +33,11 @@ class FacultyOffer(NamedTuple):
         return bool(self.planned)
 
     @property
-    def change(self) -> FacultiesAdded:
+    def to_directory_change(self) -> FacultiesAdded:
         return FacultiesAdded(tuple(self.planned.items()))
 
 
-def offer_faculties(
+def plan_new_faculties(
     config: ClusterConfig,
     used_ids: Collection[int],
     unknown_names: Mapping[str, int],
@@ -51,13 +51,13 @@ def offer_faculties(
     names, typos = FacultyResolver(config.faculty_names()).split_unknown(unknown_names, confirmed_names)
     if not names:
         return FacultyOffer(names, typos)
-    if error := _why_not_added(config, names):
+    if error := _why_faculties_cannot_be_added(config, names):
         return FacultyOffer(names, typos, error=error)
     first_id = max([0, *used_ids, *config.faculty_names()]) + 1
     return FacultyOffer(names, typos, dict(enumerate(names, first_id)))
 
 
-def _why_not_added(config: ClusterConfig, names: Sequence[str]) -> str | None:
+def _why_faculties_cannot_be_added(config: ClusterConfig, names: Sequence[str]) -> str | None:
     if not config.logged.is_active:
         return "the cluster is not running, or its upgrade is not finished; start it, or run `aulario upgrade finish`"
     if len(names) > NEW_FACULTIES_MAX:

@@ -10,17 +10,17 @@ from ops.terminal.time_zone import today
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import counting_calendar, has_several_meetings, resolve_dates
+from projections.rooms.domain.requested_dates import has_several_meetings, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import WHOLE_TERM, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 
-def default_start(*, whole_term: bool) -> str:
+def default_start_date(*, whole_term: bool) -> str:
     """Return the `since` of a new request: today, unless the user chose the whole term."""
     return WHOLE_TERM if whole_term else str(today())
 
 
-def with_days(
+def apply_date_range(
     requirements: Requirements,
     calendar: TermCalendar | None,
     first: date | None = None,
@@ -37,7 +37,7 @@ def with_days(
     if (first or last) and not requirements.hours:
         raise InvalidDates("a first or last day needs meeting times")
     requirements = requirements._replace(
-        since=default_start(whole_term=whole_term),
+        since=default_start_date(whole_term=whole_term),
         first=str(first or ""),
         last=str(last or ""),
         skips_breaks=has_several_meetings(requirements),
@@ -57,11 +57,11 @@ def booked_times(requirements: Requirements | None, calendar: TermCalendar | Non
     """Return the meetings of a request, or None if they have no dates."""
     if requirements is None or not requirements.times:
         return None
-    calendar = counting_calendar(requirements, calendar)
+    calendar = week_numbering_calendar(requirements, calendar)
     return None if calendar is None else DatedTimes(Times.of(requirements.times), requirements.times, calendar)
 
 
-def valid_details(pairs: Iterable[tuple[str, str]]) -> NamedTexts:
+def validate_details(pairs: Iterable[tuple[str, str]]) -> NamedTexts:
     """Return details in their stored form, including those with an empty text. Raises ValueError."""
     details: dict[str, str] = {}
     for typed_name, typed_text in pairs:

@@ -8,7 +8,7 @@ from typing import Any
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 
 
-def times_fields(dated_times: DatedTimes) -> dict[str, Any]:
+def times_json_fields(dated_times: DatedTimes) -> dict[str, Any]:
     """Return `times`, a list of weekly hours and weeks as in `log export`, and `days`, every date that they touch."""
     days = dict.fromkeys(str(occurrence.day) for occurrence in dated_times.occurrences())
     return {"times": [period.texts() for period in dated_times.periods], "days": list(days)}
@@ -17,20 +17,20 @@ def times_fields(dated_times: DatedTimes) -> dict[str, Any]:
 def placement_fields(placements: Iterable[RoomPlacement], unplaced_dates: DatedTimes | None) -> list[dict[str, Any]]:
     """Return an object for each room, and one whose `room` is None for the times without a room."""
     entries = [*placements, *([] if unplaced_dates is None else [(None, unplaced_dates)])]
-    return [{"room": room, **times_fields(dated_times)} for room, dated_times in entries]
+    return [{"room": room, **times_json_fields(dated_times)} for room, dated_times in entries]
 
 
-def filled(**fields: Any) -> dict[str, Any]:
+def non_empty_fields(**fields: Any) -> dict[str, Any]:
     """Return the fields that have a value. Optional fields appear in the output only then."""
     return {name: value for name, value in fields.items() if value}
 
 
-def used_columns(rows: Sequence[Mapping[str, Any]], optional_columns: Iterable[str]) -> list[str]:
+def non_empty_columns(rows: Sequence[Mapping[str, Any]], optional_columns: Iterable[str]) -> list[str]:
     """Return those optional columns that have a value in any row."""
     return [name for name in optional_columns if any(row.get(name) for row in rows)]
 
 
-def spread_details(rows: Iterable[dict[str, Any]]) -> list[str]:
+def expand_detail_columns(rows: Iterable[dict[str, Any]]) -> list[str]:
     """Replace the `details` of each row with a cell for each detail, and return the names of those columns.
 
     The prefix keeps a detail such as "room" apart from the column of that name.

@@ -40,36 +40,42 @@ class MismatchCause(NamedTuple):
         return translate(f"plan.differs.{self.code}", room=self.room, detail=self.detail)
 
 
-def cause_of(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCause:
+def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCause:
     """Examine the previewed rooms as they were just before the request was decided."""
     request, previewed_result, actual_result, planned_room_id = mismatch
     if actual_result.status not in (ACCEPTED, DENIED):
         return MismatchCause("refused", detail=actual_result.reason or actual_result.status)
-    rows = history.rows_with(request.transaction_id)
-    row = next((row for row in rows if history.asker_of(row).faculty_id == request.faculty_id), None)
+    rows = history.rows_with_id(request.transaction_id)
+    row = next((row for row in rows if history.requester_of(row).faculty_id == request.faculty_id), None)
     if row is None:
         return MismatchCause("changed")
     seq, term, requirements = history.decided[row], history.terms[history.term_of(row)], request.fit or ANY
     catalog = term.catalog_at(seq)
     holders = [
-        holder for holder in history.holders(term, seq - 1) if history.is_occupying(holder, seq - 1, requirements.times)
+        holder
+        for holder in history.room_occupants(term, seq - 1)
+        if history.is_occupying(holder, seq - 1, requirements.times)
     ]
     for room_id in (*previewed_result.classrooms, *previewed_result.labs, *previewed_result.mobile):
         bits = catalog.bits[catalog.ids.index(room_id)] if room_id in catalog.ids else 0
-        if bits & term.closed_during(seq - 1, requirements.times):
+        if bits & term.closed_rooms_during(seq - 1, requirements.times):
             return MismatchCause("closed", room_id)
         for holder in holders:
             if catalog.bits[holder.position] & bits:
-                occupant = section_name(history.program_of(holder.row), history.wish_of(holder.row).fit)
+                occupant = section_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
                 return MismatchCause("taken", room_id, occupant)
-    allowed_rooms = catalog.every & catalog.open_to(request.faculty_id)
-    room = planned_room_id if previewed_result.status == ACCEPTED and history.wish_of(row).policy != PLANNED else None
+    allowed_rooms = catalog.every & catalog.rooms_open_to(request.faculty_id)
+    room = (
+        planned_room_id
+        if previewed_result.status == ACCEPTED and history.parameters_of(row).policy != PLANNED
+        else None
+    )
     if room is not None and planned_room(catalog, allowed_rooms, request.classrooms, request.labs, requirements, room):
         return MismatchCause("ignored", room)
     return MismatchCause("changed")
 
 
-def options_for_rest(options: ImportOptions, causes: Iterable[MismatchCause]) -> ImportOptions:
+def options_for_remaining_rows(options: ImportOptions, causes: Iterable[MismatchCause]) -> ImportOptions:
     """Return the options for previewing the rest of an import: no plan, if a faculty or server ignores plans."""
     is_ignored = any(cause.code == "ignored" for cause in causes)
     return options._replace(in_order=True, ignore_order=False, move=False) if is_ignored else options

@@ -11,7 +11,7 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
-from projections.rooms.domain.meeting_times import do_meet
+from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import resolve_dates
@@ -51,10 +51,10 @@ class TermRequests:
     def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
-        self._by_name = defaultdict[str, list[TermRequest]](list)
-        for row in range(history.rows_until(history.seq)):
-            if (original := history.wish_at(row, 0)).term == term:
-                requester, requirements = history.asker_of(row), history.wish_of(row).fit or ANY
+        self._requests_by_name = defaultdict[str, list[TermRequest]](list)
+        for row in range(history.row_count_until(history.seq)):
+            if (original := history.parameters_at(row, 0)).term == term:
+                requester, requirements = history.requester_of(row), history.parameters_of(row).fit or ANY
                 section = query.section(history.decided[row])
                 request = TermRequest(
                     number=history.decided[row],
@@ -69,14 +69,16 @@ class TermRequests:
                 programs = requester.program, history.program_of(row)
                 names = (section_name(program, requirements.group) for program in programs)
                 for name in {*map(name_key, (*names, *requirements.further_names))}:
-                    self._by_name[name].append(request)
+                    self._requests_by_name[name].append(request)
 
     @property
     def has_shared_names(self) -> bool:
         """Whether two faculties have a section of the same name."""
-        return any(len({request.faculty_id for request in requests}) > 1 for requests in self._by_name.values())
+        return any(
+            len({request.faculty_id for request in requests}) > 1 for requests in self._requests_by_name.values()
+        )
 
-    def resolved(self, row: ImportedRequest) -> ImportedRequest:
+    def with_stored_dates(self, row: ImportedRequest) -> ImportedRequest:
         """Return a row with its dates in the form in which they are stored, as if it were for the whole term."""
         try:
             return row._replace(fit=row.fit and resolve_dates(row.fit._replace(since=""), self.calendar))
@@ -85,26 +87,30 @@ class TermRequests:
 
     def is_split(self, row: ImportedRequest) -> bool:
         """Return whether a row's meetings were requested separately, as with `--apart`."""
-        row = self.resolved(row)
+        row = self.with_stored_dates(row)
         requirements = row.fit or ANY
         hours = {
             candidate.original.hours
-            for candidate in self._candidates(row)
+            for candidate in self._candidate_requests(row)
             if _is_same_activity(requirements, candidate.original)
-            and do_meet(requirements.times, candidate.original.times)
+            and hours_overlap(requirements.times, candidate.original.times)
         }
-        return len(hours) > 1 and not any(_has_same_times(row, candidate) for candidate in self._candidates(row))
+        return len(hours) > 1 and not any(
+            _has_same_times(row, candidate) for candidate in self._candidate_requests(row)
+        )
 
-    def match(self, rows: Sequence[ImportedRequest]) -> RowMatches:
+    def match_rows(self, rows: Sequence[ImportedRequest]) -> RowMatches:
         """Give each row the most similar request of its section that no other row of that name has.
 
         Confirmed requests come first. Among the others, the latest one explains why a row has no room.
         """
         matched: dict[str, TermRequest] = {}
         matched_keys, ambiguous = set[tuple[str, int]](), set[str]()
-        pending_rows = [(row, _name(row), self._candidates(row)) for row in map(self.resolved, rows)]
+        pending_rows = [
+            (row, _section_name_key(row), self._candidate_requests(row)) for row in map(self.with_stored_dates, rows)
+        ]
 
-        def assign(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
+        def assign_matches(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
             for row, name, candidates in pending_rows:
                 if row.transaction_id in matched or row.transaction_id in ambiguous:
                     continue
@@ -122,14 +128,14 @@ class TermRequests:
                     matched_keys.add((name, request.number))
 
         for test in (_was_imported, _is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
-            assign(test, confirmed=True)
+            assign_matches(test, confirmed=True)
         for test in (_was_imported, _has_same_values, _has_same_times, _overlaps):
-            assign(test, confirmed=False)
+            assign_matches(test, confirmed=False)
         return RowMatches(matched, frozenset(ambiguous))
 
-    def _candidates(self, row: ImportedRequest) -> Sequence[TermRequest]:
+    def _candidate_requests(self, row: ImportedRequest) -> Sequence[TermRequest]:
         """Return the requests with a row's name. Cross-listed sections may belong to different faculties."""
-        same_name = self._by_name.get(_name(row), ())
+        same_name = self._requests_by_name.get(_section_name_key(row), ())
         return [
             candidate
             for candidate in same_name
@@ -144,13 +150,13 @@ class TermRequests:
         requirements = row.fit or ANY
         has_own_request = any(
             candidate.section is None and _has_same_times(row, candidate) and not _may_replace(request, candidate)
-            for candidate in self._candidates(row)
+            for candidate in self._candidate_requests(row)
         )
         is_named = bool(requirements.group) and _is_same_activity(requirements, request.current)
         return not has_own_request and (is_named or _overlaps(row, request))
 
 
-def _name(row: ImportedRequest) -> str:
+def _section_name_key(row: ImportedRequest) -> str:
     return name_key(section_name(row.program, (row.fit or ANY).group))
 
 
@@ -166,7 +172,7 @@ def _was_imported(row: ImportedRequest, request: TermRequest) -> bool:
         return False
     values = Origin.of(row.fit or ANY)
     is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
-    return is_same_demand and _state_same_times(values.times, request.origin.times)
+    return is_same_demand and _request_same_times(values.times, request.origin.times)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
@@ -177,7 +183,7 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
     return (row.classrooms, row.labs) == request.counts and any(
         (requirements.seats, requirements.needs) == (version.seats, version.needs)
-        and _state_same_times(requirements, version)
+        and _request_same_times(requirements, version)
         for version in (request.current, request.original)
     )
 
@@ -185,10 +191,10 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
     versions = request.current, request.original, request.origin.times if request.origin else ANY
-    return bool(requirements.hours) and any(_state_same_times(requirements, version) for version in versions)
+    return bool(requirements.hours) and any(_request_same_times(requirements, version) for version in versions)
 
 
-def _state_same_times(first: Requirements, other: Requirements) -> bool:
+def _request_same_times(first: Requirements, other: Requirements) -> bool:
     """Compare the times as requested, without the day of the request or later exceptions.
 
     Older releases rounded dates to weeks, so dates count only if both have them.
@@ -200,7 +206,7 @@ def _state_same_times(first: Requirements, other: Requirements) -> bool:
 
 def _overlaps(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
-    return _is_same_activity(requirements, request.current) and do_meet(requirements.times, request.current.times)
+    return _is_same_activity(requirements, request.current) and hours_overlap(requirements.times, request.current.times)
 
 
 def _is_same_activity(first: Requirements, other: Requirements) -> bool:

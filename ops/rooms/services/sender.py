@@ -10,7 +10,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.principals import Principal
 from ops.rooms.services.server_requests import OPERATOR
-from ops.terminal.account import command_user
+from ops.terminal.account import invoking_user_name
 from projections.rooms.domain.attribution import Attribution
 
 
@@ -26,20 +26,20 @@ class Sender(NamedTuple):
     person: Attribution = Attribution()
     client: DirectClient | None = None
 
-    def key_for(self, role: Principal) -> Principal:
+    def key_principal_for(self, role: Principal) -> Principal:
         return self.key or role
 
-    def attribution_as(self, role: Principal) -> Attribution:
+    def attribution_for_role(self, role: Principal) -> Attribution:
         """Return what a message says about its origin. Only a web interface acts in a role other than its key's."""
         is_web = self.key is not None and self.key.kind == "web" and role != self.key
         return self.person._replace(role=str(role)) if is_web else self.person
 
 
 @contextmanager
-def command_sender(config: ClusterConfig, faculty_ids: Set[int]) -> Iterator[Sender]:
+def open_command_sender(config: ClusterConfig, faculty_ids: Set[int]) -> Iterator[Sender]:
     """Yield the sender of a command that books for these faculties. Raises KeysError."""
     if faculty_ids <= {faculty.id for faculty in config.faculties}:
         yield Sender()
         return
     with closing(DirectClient(config, OPERATOR)) as client:
-        yield Sender(OPERATOR, command_user(), client)
+        yield Sender(OPERATOR, invoking_user_name(), client)

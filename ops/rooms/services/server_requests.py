@@ -22,7 +22,7 @@ from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res, TermRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
-from ops.terminal.account import command_user
+from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, Answer, CorrectPlacements, Proposal, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
@@ -69,7 +69,7 @@ def ask_primary(
     keys are read from disk.
     """
     if principal.kind == "operator":
-        request = attributed(request, command_user())
+        request = with_attribution(request, invoking_user_name())
     servers = {server.name: server.requests for server in config.servers}
     security = security_of(config, principal, allow_list)
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
@@ -78,7 +78,7 @@ def ask_primary(
     return reply.proposal if isinstance(reply, ProposalReply) else reply.answer, reply.elapsed_us
 
 
-def change_directory(config: ClusterConfig, change: DirectoryChange, operator: Principal, purpose: str) -> None:
+def send_directory_change(config: ClusterConfig, change: DirectoryChange, operator: Principal, purpose: str) -> None:
     """Send a command's change of the directory. Raises KeysError, or CommandExit("could not `purpose`")."""
     with context() as sockets:
         answer, _ = ask_primary(config, DirectoryRequest(str(uuid4()), change), operator, sockets)
@@ -86,7 +86,7 @@ def change_directory(config: ClusterConfig, change: DirectoryChange, operator: P
         raise CommandExit(f"could not {purpose}: {answer.reason or answer.status}", exit_status_of(answer))
 
 
-def attributed(request: _Message, attribution: Attribution) -> _Message:
+def with_attribution(request: _Message, attribution: Attribution) -> _Message:
     """Return the request with the fields of `attribution` that it does not have yet."""
     pairs = zip(request.attribution or Attribution(), attribution, strict=True)
     merged = Attribution(*(own or added for own, added in pairs))
@@ -114,7 +114,7 @@ def known_program_id(history: RequestHistory, faculty_id: int, program: str) -> 
     )
 
 
-def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest) -> Reserve:
+def build_hold_request(config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest) -> Reserve:
     """Return the message with which a faculty has rooms held for a program until a person answers."""
     return Reserve(
         request.transaction_id or "",
@@ -132,24 +132,24 @@ def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, reques
     )
 
 
-def ask_as_operator(
+def request_rooms_as_operator(
     config: ClusterConfig, faculty_id: int, request: ProgramRequest, sockets: Context
 ) -> tuple[Res, int]:
     """Request rooms for a faculty that has no process. Return and raise like `ask_primary`."""
-    reserve = hold_request(config, faculty_id, 0, request)._replace(hold_ms=None, accept=True, by_name=True)
+    reserve = build_hold_request(config, faculty_id, 0, request)._replace(hold_ms=None, accept=True, by_name=True)
     response, elapsed_us = ask_primary(config, reserve, OPERATOR, sockets)
     assert not isinstance(response, Proposal), "the proposal was accepted in advance"
     return response, elapsed_us
 
 
-def request_of(command: CorrectPlacements | Release) -> ReleaseRequest | TermRequest:
+def command_to_request(command: CorrectPlacements | Release) -> ReleaseRequest | TermRequest:
     """Return the message for a correction or a release."""
     if isinstance(command, Release):
         return ReleaseRequest(**{name: getattr(command, name) for name in ReleaseRequest._fields})
     return correction_request(command)
 
 
-def ignored_day_note(request: RegistrarRequest, answer: RegistrarAnswer) -> str | None:
+def ignored_start_date_warning(request: RegistrarRequest, answer: RegistrarAnswer) -> str | None:
     """Return a warning if an older server applied a change to past meetings too."""
     if "since" not in ignored_fields(request, answer):
         return None

@@ -6,7 +6,7 @@ from collections import defaultdict
 from datetime import date
 from typing import NamedTuple
 
-from ops.text.corrections import scope_of
+from ops.text.corrections import correction_times
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.history.store import RequestHistory
@@ -27,7 +27,7 @@ def moves_before_closing(history: RequestHistory, command: CorrectPlacements) ->
     term = history.terms.get(command.term)
     if term is None or (calendar := term.calendar_at(history.seq)) is None:
         return []
-    catalog, scope = term.catalog_at(history.seq), scope_of(command, calendar)
+    catalog, scope = term.catalog_at(history.seq), correction_times(command, calendar)
     closed_rooms = catalog.mask(position for position, room in enumerate(catalog.ids) if room in command.closes)
     days_by_use = defaultdict[tuple[str, str], list[date]](list)
     for use in uses_in_other_terms(history, term, history.seq):

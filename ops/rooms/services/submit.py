@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import only_while_waiting
+from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
@@ -40,7 +40,7 @@ def ask_faculty(
 ) -> tuple[Res, int]:
     """Send a request to a faculty; return the result and the elapsed time in µs. A timeout yields status UNKNOWN."""
     limit = AdaptiveTimeout(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
-    with only_while_waiting():
+    with defer_interrupts():
         reply = ask(
             principals.faculty(faculty_id), endpoint, requested, limit,
             context=sockets, security=security, encoding=Encoding.JSON,
@@ -55,7 +55,7 @@ def lacks_hours(requested_requirements: Requirements | None, grant: Requirements
     return bool((requested_requirements or ANY).hours and not (grant or ANY).hours)
 
 
-def ignored_note(request: ProgramRequest, reply: Res | Proposal) -> str | None:
+def ignored_requirements_warning(request: ProgramRequest, reply: Res | Proposal) -> str | None:
     """Return a warning if an older version ignored some of a successful request's requirements, otherwise None."""
     if lacks_hours(request.fit, reply.fit):
         return FOR_WHOLE_WEEK

@@ -18,7 +18,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.store import CONFIRMED, DENIED, NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
-from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
 
@@ -34,15 +34,15 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
         )
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
     for row, origin in _current_requests(history, term).items():
-        parameters = history.wish_of(row)
+        parameters = history.parameters_of(row)
         requirements = parameters.fit or ANY
         name = (origin and origin.name) or section_name(history.program_of(row), requirements.group)
         names = name, *requirements.also
         if names[1:]:
             cross_listed.update(names)
-        if origin and not is_event(requirements):
+        if origin and not is_short_event(requirements):
             # A section's lab, or its tutorial in another list, is no part of the same classes.
-            owner = history.asker_of(row).faculty_id, origin.list_name, parameters.classrooms > 0
+            owner = history.requester_of(row).faculty_id, origin.list_name, parameters.classrooms > 0
             series_counts.update((name, *owner) for name in names)
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
@@ -52,8 +52,8 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
 def _current_requests(history: RequestHistory, term: str) -> dict[int, Origin | None]:
     """Return the requests that a row may stand for, with their origins. They include those that were ended by hand."""
     denials, origins = set(open_denials(history, term)), {}
-    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
-        parameters = history.wish_of(row)
+    for row in range(history.row_count_until(history.terms[term].opened_seq), len(history.result)):
+        parameters = history.parameters_of(row)
         if parameters.term != term or parameters.fit is None:
             continue
         is_ended_by_hand = _ending_reason(history, row) not in (None, *_IMPORT_REASONS)
@@ -70,11 +70,13 @@ def _current_requests(history: RequestHistory, term: str) -> dict[int, Origin | 
 def _ending_reason(history: RequestHistory, row: int) -> str | None:
     """Return why a request was released or its denial dismissed, or None if neither happened."""
     if history.result[row] == _RELEASED:
-        return history.release(row).reason
-    return _reason(history, history.dismissed[row]) if row in history.dismissed else None
+        return history.release_record(row).reason
+    return _event_reason(history, history.dismissed[row]) if row in history.dismissed else None
 
 
-def retry_of_row(history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest) -> ProgramRequest:
+def inherit_denied_row_origin(
+    history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest
+) -> ProgramRequest:
     """Give a request that repeats the denied request `number` by hand the origin of that request's row, if it has one.
 
     The next import then finds the row's booking, and treats the differences as changes made by hand.
@@ -83,16 +85,16 @@ def retry_of_row(history: RequestHistory, number: int, faculty_id: int, request:
     if denial is not None and history.result_of(denial) == DENIED:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_open_row(history, denial, (request.term, faculty_id, names))
-    return request._replace(fit=request.fit and request.fit._replace(origin=origin.stored() if origin else ()))
+    return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
 
 
 def _origin_of_open_row(history: RequestHistory, denial: int, section: tuple[object, ...]) -> Origin | None:
     """Return None if the denial is another section's, or if its row has left the list or has a booking by now."""
     origin, attempts = None, set[int]()
     for row in range(denial, len(history.result)):  # later imports and attempts may have replaced the denial
-        if (history.term_of(row), history.asker_of(row).faculty_id, names_of_row(history, row)) != section:
+        if (history.term_of(row), history.requester_of(row).faculty_id, names_of_row(history, row)) != section:
             continue
-        parameters = history.wish_at(row, 0)
+        parameters = history.parameters_at(row, 0)
         own = Origin.from_stored((parameters.fit or ANY).origin)
         if own is None or (row != denial and attempts.isdisjoint(own.replaces)):
             continue
@@ -103,20 +105,20 @@ def _origin_of_open_row(history: RequestHistory, denial: int, section: tuple[obj
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
 
-def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
+def read_import_history(history: RequestHistory | None, term: str) -> ImportHistory:
     """Return which of a term's requests an import withdrew or amended, and which were dismissed or moved by hand."""
     if history is None or term not in history.terms:
         return ImportHistory(amended={})
     withdrawn, dismissed, moved, amended = set[int](), set[int](), set[int](), {}
-    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
-        if history.result[row] == _RELEASED and history.release(row).reason in _IMPORT_REASONS:
+    for row in range(history.row_count_until(history.terms[term].opened_seq), len(history.result)):
+        if history.result[row] == _RELEASED and history.release_record(row).reason in _IMPORT_REASONS:
             withdrawn.add(history.answered[row])
     for row, seq in history.dismissed.items():
-        (withdrawn if _reason(history, seq) in _IMPORT_REASONS else dismissed).add(history.answered[row])
+        (withdrawn if _event_reason(history, seq) in _IMPORT_REASONS else dismissed).add(history.answered[row])
     for row in history.versions:
-        parameters = history.wish_of(row)
+        parameters = history.parameters_of(row)
         has_no_origin = parameters.term == term and not (parameters.fit or ANY).origin
-        if has_no_origin and (requirements := _imported_values(history, row)) is not None:
+        if has_no_origin and (requirements := _imported_requirements(history, row)) is not None:
             amended[history.answered[row]] = requirements
         if parameters.term == term and _was_moved_by_hand(history, row):
             moved.add(history.answered[row])
@@ -128,38 +130,38 @@ def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
 def _was_moved_by_hand(history: RequestHistory, row: int) -> bool:
     for before, after in pairwise(history.versions[row]):
         new_rooms = {room for room, _, _ in after.placements} - {room for room, _, _ in before.placements}
-        if new_rooms and _reason(history, after.seq) not in (*_IMPORT_REASONS, MOVED_FOR_LIST):
+        if new_rooms and _event_reason(history, after.seq) not in (*_IMPORT_REASONS, MOVED_FOR_LIST):
             return True
     return False
 
 
-def _reason(history: RequestHistory, seq: int) -> str:
-    note = history.note(seq)
+def _event_reason(history: RequestHistory, seq: int) -> str:
+    note = history.event_summary(seq)
     return "" if note is None else str(dict(note.body)["reason"])
 
 
-def _imported_values(history: RequestHistory, row: int) -> Requirements | None:
+def _imported_requirements(history: RequestHistory, row: int) -> Requirements | None:
     """Return a request's first requirements with the changes that imports made, or None if they made none."""
     imported = None
     for version in history.versions[row][1:]:
-        if _reason(history, version.seq) in (ROW_CHANGED, IMPORT_UNDONE):
-            old, new = (history.wish_at(row, seq).fit or ANY for seq in (version.seq - 1, version.seq))
+        if _event_reason(history, version.seq) in (ROW_CHANGED, IMPORT_UNDONE):
+            old, new = (history.parameters_at(row, seq).fit or ANY for seq in (version.seq - 1, version.seq))
             if new.origin:  # the request has none now, so this import was undone
                 continue
             changes = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
-            imported = (imported or history.wish_at(row, 0).fit or ANY)._replace(**changes)
+            imported = (imported or history.parameters_at(row, 0).fit or ANY)._replace(**changes)
     return imported
 
 
-def corrected_since(history: RequestHistory, preview: ListPreview) -> list[str]:
+def sections_corrected_since_preview(history: RequestHistory, preview: ListPreview) -> list[str]:
     """Return the sections that a preview would change or release, and that someone has corrected since."""
-    affected = {allocation[:2] for row in preview.changed for allocation in row.former}
-    affected.update(booking[:2] for booking in preview.withdrawn)
+    affected = {allocation[:2] for row in preview.changed_rows for allocation in row.former}
+    affected.update(booking[:2] for booking in preview.withdrawn_bookings)
     return [
         names_of_row(history, row)[0]
         for row, versions in history.versions.items()
         if versions[-1].seq > preview.seq
-        and (history.transaction_id(row), history.asker_of(row).faculty_id) in affected
+        and (history.transaction_id(row), history.requester_of(row).faculty_id) in affected
     ]
 
 
@@ -167,7 +169,7 @@ def stored_receipts(history: RequestHistory, preview: ListPreview) -> dict[str, 
     """Return, by transaction id, the receipt that a retry would get for each row that need not be sent."""
     copies, end = 1, history.seq
     while (end := history.kinds.rfind(NOTE, 0, end)) >= 0:
-        note = history.note(end + 1)
+        note = history.event_summary(end + 1)
         if note is not None and note.type in (EpochStarted.__name__, InSyncChanged.__name__):
             copies = len(dict(note.body)["in_sync"])
             break

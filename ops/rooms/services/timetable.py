@@ -7,14 +7,14 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any, NamedTuple
 
-from ops.rooms.services.export_rows import row_of
-from ops.rooms.services.placement_fields import filled
-from ops.text.dates import limits_in_words, range_in_words
-from ops.text.placements import closures_in_words, with_dates
+from ops.rooms.services.export_rows import meeting_export_row
+from ops.rooms.services.placement_fields import non_empty_fields
+from ops.text.dates import date_limits_in_words, date_range_in_words
+from ops.text.placements import append_date_limits, closures_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import DAYS, clock
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.meeting_times import DAYS, format_time_of_day
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
@@ -60,7 +60,7 @@ def resolve_filters(
 def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> str | None:
     if typed_name is None or typed_name in names:
         return typed_name
-    match = next((name for name in names if spelling(name) == spelling(typed_name)), None)
+    match = next((name for name in names if normalize_name(name) == normalize_name(typed_name)), None)
     if match is None:
         raise UnknownName(kind, typed_name)
     return match
@@ -75,19 +75,22 @@ def timetable_row(
     room every week.
     """
     dated_times = meeting_dates(history, meeting, seq)
-    dates = limits_in_words(dated_times, translate) if dated_times.calendar and meeting.weeks else ""
-    return {**row_of(meeting), **filled(also="; ".join(further_names(history, meeting)), dates=dates)}
+    dates = date_limits_in_words(dated_times, translate) if dated_times.calendar and meeting.weeks else ""
+    return {
+        **meeting_export_row(meeting),
+        **non_empty_fields(also="; ".join(further_names(history, meeting)), dates=dates),
+    }
 
 
 def dated_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:
     """Return a meeting on one date as a table row, with the columns of a weekly one after `date` and `term`."""
     section = meeting.section
     return {
-        "date": str(meeting.day), "term": term, "day": DAYS[meeting.day.weekday()], "start": clock(meeting.start),
-        "end": clock(meeting.end), "room": meeting.room, "building": room and room.building, "program": section.program,
+        "date": str(meeting.day), "term": term, "day": DAYS[meeting.day.weekday()], "start": format_time_of_day(meeting.start),
+        "end": format_time_of_day(meeting.end), "room": meeting.room, "building": room and room.building, "program": section.program,
         "group": section.fit.group or None, "seats": meeting.seats or None,
         "faculty": history.faculties[section.faculty_id], "weeks": None,
-        **filled(also="; ".join(section.fit.also), details=section.details),
+        **non_empty_fields(also="; ".join(section.fit.also), details=section.details),
     }  # fmt: skip
 
 
@@ -98,7 +101,7 @@ def date_footnotes(
     footnotes = defaultdict[str, set[tuple[str, int]]](set)
     for room, request in dict.fromkeys((meeting.room.id, meeting.request) for meeting in meetings):
         for booking in bookings.get(room, ()):
-            if booking.request == request and (dates := limits_in_words(booking.when, translate)):
+            if booking.request == request and (dates := date_limits_in_words(booking.when, translate)):
                 footnotes[dates].add((room, request))
     return footnotes
 
@@ -107,7 +110,7 @@ def break_notes(calendar: TermCalendar | None, translate: Translations) -> list[
     """Name the breaks, during which single bookings may take the place of weekly meetings."""
     if calendar is None or not calendar.breaks:
         return []
-    breaks = (f"{range_in_words(first, last, translate)} ({name})" for first, last, name in calendar.breaks)
+    breaks = (f"{date_range_in_words(first, last, translate)} ({name})" for first, last, name in calendar.breaks)
     return [translate("placements.breaks", breaks="; ".join(breaks))]
 
 
@@ -124,9 +127,9 @@ def unplaced_notes(
     history: RequestHistory, term: str, program: str, translate: Translations, today: date | None = None
 ) -> list[str]:
     """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""
-    sections = (section.from_day(today) for section in PlacementQuery(history, term).unplaced())
+    sections = (section.from_day(today) for section in PlacementQuery(history, term).unplaced_sections())
     return [
-        f"{section.name}: {with_dates(translate('placements.no_room'), section.unplaced, translate)}"
+        f"{section.name}: {append_date_limits(translate('placements.no_room'), section.unplaced, translate)}"
         for section in sections
         if section.unplaced is not None
         and (section.program == program or is_listed_under(program, section.fit.further_names))

@@ -15,17 +15,17 @@ from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.rooms.services.row_matching import ANY_FACULTY, TermRequest, TermRequests
-from ops.terminal.output import csv_field, printable
+from ops.terminal.output import escape_csv_field, printable_text
 from ops.terminal.time_zone import configured_zone
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import is_scheduled, meetings
+from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import DENIED
 from projections.rooms.planning.preview import ImportedRequest
-from projections.rooms.policies.best_fit import suited
+from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.placements import PlacedSection
 
 _SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online")
@@ -52,7 +52,7 @@ class FileWithRooms(NamedTuple):
     without_room: int
 
 
-def file_with_rooms(
+def copy_file_with_rooms(
     data: bytes,
     requests: TermRequests,
     faculties: Mapping[int, str],
@@ -65,16 +65,18 @@ def file_with_rooms(
     `describe` translates an import note.
     """
     source = read_source(data)
-    imported = _read(source, requests, faculties, options)
+    imported = _parse_as_imported(source, requests, faculties, options)
     results = dict(_skipped_rows(imported, describe))
-    matches = requests.match(imported.requests)
+    matches = requests.match_rows(imported.requests)
     for row in imported.requests:
         if row.transaction_id in matches.ambiguous:
             result = "", translate("copy.ambiguous")
         else:
-            result = _result(requests.resolved(row), matches.requests.get(row.transaction_id), requests, translate)
+            result = _row_rooms_and_note(
+                requests.with_stored_dates(row), matches.requests.get(row.transaction_id), requests, translate
+            )
         results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
-    text = printable if imported.sheets else _csv_text
+    text = printable_text if imported.sheets else _escape_csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
     words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
     copy = with_result_columns(data, source, cells, words, options.columns, imported.sheets)
@@ -82,7 +84,7 @@ def file_with_rooms(
     return FileWithRooms(copy, imported.notes, with_room, len(results) - with_room)
 
 
-def _read(
+def _parse_as_imported(
     source: DecodedFile, requests: TermRequests, faculties: Mapping[int, str], options: ReadOptions
 ) -> RequestImport:
     """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
@@ -101,9 +103,9 @@ def _read(
     return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, imported.requests)) else imported
 
 
-def _csv_text(text: str) -> str:
+def _escape_csv_text(text: str) -> str:
     """Escape text for a CSV file. A hyphen replaces the dash in times, so that an ASCII file stays ASCII."""
-    return csv_field(text.replace("\N{EN DASH}", "-") if ":" in text else text)
+    return escape_csv_field(text.replace("\N{EN DASH}", "-") if ":" in text else text)
 
 
 def _skipped_rows(
@@ -125,15 +127,17 @@ def _skipped_rows(
         yield row, ("", "; ".join(texts))
 
 
-def _result(
+def _row_rooms_and_note(
     row: ImportedRequest, request: TermRequest | None, requests: TermRequests, translate: Translations
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
     requirements = row.fit or ANY
-    is_unsatisfiable = request is not None and request.result == DENIED and not suited(requests.catalog, requirements)
+    is_unsatisfiable = (
+        request is not None and request.result == DENIED and not rooms_suitable_for(requests.catalog, requirements)
+    )
     if request is None or is_unsatisfiable:
         # Earlier releases did not log a request that no room could satisfy.
-        if suited(requests.catalog, requirements):
+        if rooms_suitable_for(requests.catalog, requirements):
             return "", translate("copy.not_requested", term=requests.term)
         largest = max((room.seats for room in requests.catalog.rooms), default=0)
         return "", translate("copy.too_large", count=largest) if requirements.seats > largest > 0 else translate(
@@ -142,14 +146,14 @@ def _result(
     if (section := request.section) is None:
         return "", translate(f"copy.results.{request.result}")
     rooms = _usual_rooms(section, sum(request.counts))
-    notes = list(_exceptions(section, rooms, translate))
+    notes = list(_describe_room_exceptions(section, rooms, translate))
     if requirements.hours != section.fit.hours or (
         requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
     ):
-        dated_times = section.when
+        dated_times = section.meeting_times
         times = (
             meetings_in_words(dated_times, translate)
-            if is_scheduled(dated_times.hours)
+            if has_weeks_per_meeting(dated_times.hours)
             else hours_in_words(dated_times.hours, translate)
         )
         notes.insert(0, translate("copy.other_times", times=times))
@@ -179,7 +183,9 @@ def _meeting_count(dated_times: DatedTimes) -> int:
     return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in dated_times.periods)
 
 
-def _exceptions(section: PlacedSection, usual_rooms: Sequence[str], translate: Translations) -> Iterator[str]:
+def _describe_room_exceptions(
+    section: PlacedSection, usual_rooms: Sequence[str], translate: Translations
+) -> Iterator[str]:
     """Describe the dates on which a section meets in another room, or has none."""
     for room, dated_times in section.placements:
         if room not in usual_rooms and dated_times.times:

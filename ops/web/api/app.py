@@ -25,7 +25,7 @@ from ops.web.server import WebApp
 
 async def get_openapi() -> Response:
     """Return this document."""
-    return Response(_encoded_document(), media_type="application/json")
+    return Response(_encoded_openapi_document(), media_type="application/json")
 
 
 ENDPOINTS: Final = (
@@ -40,18 +40,18 @@ ENDPOINTS: Final = (
 
 
 @cache
-def _encoded_document() -> bytes:
+def _encoded_openapi_document() -> bytes:
     return msgspec.json.encode(openapi_document(ENDPOINTS))
 
 
-def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
+def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the API of the cluster in `directory`. The room pages start and stop `follower`."""
     api = ApiContext(config, directory, follower)
-    api.service(events.EventReaders)  # it must see the follower's first batch
+    api.get_service(events.EventReaders)  # it must see the follower's first batch
 
     @asynccontextmanager
-    async def running(hub: LiveUpdateHub) -> AsyncIterator[None]:
+    async def lifespan(hub: LiveUpdateHub) -> AsyncIterator[None]:
         api.is_stopping = lambda: hub.is_closed
         yield
 
-    return WebApp(name="api", folder=Path(__file__).parent, routes=(), running=running, api=Dispatcher(api, ENDPOINTS))
+    return WebApp(name="api", folder=Path(__file__).parent, routes=(), running=lifespan, api=Dispatcher(api, ENDPOINTS))

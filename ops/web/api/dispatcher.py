@@ -19,9 +19,9 @@ from nodes.keys.public_keys import KeysError
 from ops.cluster.grants.model import TOKEN, GrantRefused, hash_secret
 from ops.web.api.endpoints import Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import EVENT_STREAM, ApiError, forbidden, unauthorized, unavailable
+from ops.web.api.problems import EVENT_STREAM, ApiError, forbidden_error, unauthorized_error, unavailable_error
 from ops.web.api.validation import parse_body, parse_parameters
-from ops.web.conditional_requests import is_unchanged, validators
+from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
 
 BODY_WITHIN_S: Final = 120
@@ -36,8 +36,8 @@ class Dispatcher:
     def __init__(self, api: ApiContext, endpoints: Sequence[Endpoint]) -> None:
         self._api, self._endpoints = api, endpoints
         # Door signs poll the same URLs all day. Handlers must not modify their parameters.
-        self._route = lru_cache(_CACHED_PATHS)(self._find_route)
-        self._parameters = lru_cache(_CACHED_URLS)(self._parse_parameters)
+        self._cached_find_route = lru_cache(_CACHED_PATHS)(self._find_route)
+        self._cached_parse_parameters = lru_cache(_CACHED_URLS)(self._parse_parameters)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive)
@@ -48,45 +48,49 @@ class Dispatcher:
         except ApiError as error:
             response = self._error_response(request, error)
         except GrantRefused:
-            response = unauthorized().response()
+            response = unauthorized_error().to_response()
         except HTTPException as error:  # from code that is shared with the pages
-            response = _problem_of(error).response()
+            response = _to_api_error(error).to_response()
         except Exception:
             failure = ApiError(500, "internal error; the web server's log has the details", code="FAILED")
-            await failure.response()(scope, receive, send)
+            await failure.to_response()(scope, receive, send)
             raise
         await response(scope, receive, send)
 
     async def _respond(self, request: Request) -> Response:
         method, path, query = request.method, request.scope["raw_path"], request.scope["query_string"]
-        endpoint, _ = self._route(method, path)
+        endpoint, _ = self._cached_find_route(method, path)
         arguments: dict[str, Any] = {}
         if not endpoint.is_public:
             arguments["call"] = await self._authenticate(request)
-        parse = self._parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
+        parse = (
+            self._cached_parse_parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
+        )
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters
-        if (body := parse_body(endpoint, await _content(request, is_authenticated=not endpoint.is_public))) is not None:
+        if (
+            body := parse_body(endpoint, await _read_body(request, is_authenticated=not endpoint.is_public))
+        ) is not None:
             arguments["body"] = body
-            arguments["call"] = arguments["call"].revalidated()  # the body may have taken long to arrive
+            arguments["call"] = arguments["call"].without_revoked_principals()  # the body may have taken long to arrive
         if not endpoint.is_public:
             self._api.require_current_data()
         try:
             result = await endpoint.handler(**arguments)
         except KeysError as error:  # a secret key was removed after the token was created
-            raise forbidden(str(error)) from None
+            raise forbidden_error(str(error)) from None
         response = result if isinstance(result, Response) else json_response(result)
-        return _conditional(request, response) if endpoint.method == "GET" else response
+        return _apply_etag(request, response) if endpoint.method == "GET" else response
 
     def _error_response(self, request: Request, error: ApiError) -> Response:
         if error.problem.status == 503 and wants_event_stream(request):
-            endpoint, _ = self._route(request.method, request.scope["raw_path"])
+            endpoint, _ = self._cached_find_route(request.method, request.scope["raw_path"])
             if EVENT_STREAM in endpoint.media_types:
                 return error.reconnect_response()
-        return error.response()
+        return error.to_response()
 
     def _parse_parameters(self, method: str, raw_path: bytes, query: bytes) -> Input | None:
-        return parse_parameters(*self._route(method, raw_path), query)
+        return parse_parameters(*self._cached_find_route(method, raw_path), query)
 
     def _find_route(self, method: str, raw_path: bytes) -> tuple[Endpoint, dict[str, str]]:
         # Split before decoding, because a term or id may contain an encoded slash.
@@ -95,7 +99,7 @@ class Dispatcher:
         matches = {
             endpoint.method: (endpoint, values)
             for endpoint in self._endpoints
-            if (values := endpoint.match(segments)) is not None
+            if (values := endpoint.match_path(segments)) is not None
         }
         if not matches:
             raise ApiError(404, f"there is no such route; {API_PATH}/openapi.json lists the routes")
@@ -109,15 +113,15 @@ class Dispatcher:
     async def _authenticate(self, request: Request) -> Call:
         scheme, _, secret = request.headers.get("authorization", "").partition(" ")
         if scheme.lower() != "bearer":
-            raise unauthorized()
+            raise unauthorized_error()
         grants = self._api.people.grants
         token = grants.find(TOKEN, hash_secret(secret.strip()))
         if token is None:
             self._api.require_current_data()  # the unread part of the log may have the token
-            raise unauthorized()
+            raise unauthorized_error()
         is_write = request.method not in ("GET", "HEAD")
         if is_write and grants.is_unlogged(token) and not await asyncio.to_thread(grants.copy_to_log, token):
-            raise unavailable("no primary can be reached")
+            raise unavailable_error("no primary can be reached")
         return Call(self._api, request, token)
 
 
@@ -129,7 +133,7 @@ def json_response(value: object) -> Response:
     return Response(msgspec.json.encode(value), media_type="application/json")
 
 
-async def _content(request: Request, *, is_authenticated: bool = True) -> bytes:
+async def _read_body(request: Request, *, is_authenticated: bool = True) -> bytes:
     """Return the body. A public route takes none, so read only the first chunk, which is enough to refuse it."""
     length = int(request.headers.get("content-length", 0))
     if length > BODY_BYTES_MAX:
@@ -139,23 +143,23 @@ async def _content(request: Request, *, is_authenticated: bool = True) -> bytes:
     try:
         return await asyncio.wait_for(request.body() if is_authenticated else anext(request.stream()), BODY_WITHIN_S)
     except TimeoutError:
-        raise unavailable(f"the body did not arrive within {BODY_WITHIN_S} seconds") from None
+        raise unavailable_error(f"the body did not arrive within {BODY_WITHIN_S} seconds") from None
 
 
-def _conditional(request: Request, response: Response) -> Response:
+def _apply_etag(request: Request, response: Response) -> Response:
     """Add an ETag, and replace the response with a 304 if the client has it."""
     if isinstance(response, StreamingResponse):
         return response
-    headers = validators(f'"{sha256(response.body).hexdigest()[:32]}"')
-    if is_unchanged(request, headers["ETag"]):
+    headers = revalidation_headers(f'"{sha256(response.body).hexdigest()[:32]}"')
+    if matches_etag(request, headers["ETag"]):
         return Response(None, 304, headers)
     response.headers.update(headers)
     return response
 
 
-def _problem_of(error: HTTPException) -> ApiError:
+def _to_api_error(error: HTTPException) -> ApiError:
     if error.status_code == 413:
         return ApiError(413, f"the body is larger than {BODY_BYTES_MAX:,} bytes", field="body")
     if error.status_code == 503:
-        return unavailable("the web server is busy")
+        return unavailable_error("the web server is busy")
     return ApiError(error.status_code, error.detail)

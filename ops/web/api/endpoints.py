@@ -47,14 +47,14 @@ class Endpoint:
         self.response: Any = next((option for option in return_types if not issubclass(option, Response)), None)
         fields = msgspec.structs.fields(self.parameters) if self.parameters else ()
         self.fields = {field.encode_name: field for field in fields}
-        self._segments = path.split("/")
+        self._path_segments = path.split("/")
 
-    def match(self, segments: Sequence[str]) -> dict[str, str] | None:
+    def match_path(self, segments: Sequence[str]) -> dict[str, str] | None:
         """Return the values of the path's placeholders, or None if the path is not this endpoint's."""
-        if len(segments) != len(self._segments):
+        if len(segments) != len(self._path_segments):
             return None
         values = {}
-        for pattern, segment in zip(self._segments, segments, strict=True):
+        for pattern, segment in zip(self._path_segments, segments, strict=True):
             if pattern.startswith("{") and segment:
                 values[pattern[1:-1]] = segment
             elif pattern != segment:

@@ -13,7 +13,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms.catalog_file import configured_catalog
 from ops.cluster.grants.model import TOKEN, Grant
-from ops.web.api.problems import forbidden, not_found, unauthorized, unavailable
+from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.live.grant_log import FollowedGrantLog
@@ -36,13 +36,13 @@ class ApiContext:
         self.config, self.directory, self.follower = config, directory, follower
         self.history = follower.history
         self.room_maps = RoomMapBuilder(follower, config)
-        self.configured_rooms = configured_catalog(config).offered
+        self.configured_rooms = configured_catalog(config).current_rooms
         self.commands = CommandSender(config, follower, WRITE_WAIT_S)
         self.people = UserSessions(config, directory, FollowedGrantLog(config, follower))
         self.is_stopping: Callable[[], bool] = lambda: False
         self._services: dict[object, Any] = {}
 
-    def service(self, create: Callable[[ApiContext], Service]) -> Service:
+    def get_service(self, create: Callable[[ApiContext], Service]) -> Service:
         """Return the one instance of a class that keeps state between calls, creating it on first use."""
         if create not in self._services:
             self._services[create] = create(self)
@@ -53,16 +53,16 @@ class ApiContext:
         """Raise a 503 if the read model may lack events. Just after startup, every room would appear free."""
         read_us = self.follower.freshness().since_us
         if read_us is None or not self.follower.has_caught_up():
-            raise unavailable("the web server is still reading the log")
+            raise unavailable_error("the web server is still reading the log")
         if time.time() - read_us / 1_000_000 > STALE_S:
-            raise unavailable("the web server cannot read the log")
+            raise unavailable_error("the web server cannot read the log")
 
     def term(self, term_name: str | None) -> str:
         """Return an opened or configured term, by default the current one. Raises a 404."""
         if term_name is None:
             return self.room_maps.default_term
         if term_name not in self.room_maps.terms():
-            raise not_found("term", term_name)
+            raise not_found_error("term", term_name)
         return term_name
 
 
@@ -78,18 +78,18 @@ class Call(NamedTuple):
         """The token as a user, for the permission checks and actions that pages also use."""
         return SignedInUser(None, "", self.token.principals, f"token:{self.token.name}", grant=self.token)
 
-    def revalidated(self) -> Call:
+    def without_revoked_principals(self) -> Call:
         """Return the call without the principals that were revoked while it waited. Raises a 401 if none is left."""
         token = self.api.people.grants.find(TOKEN, self.token.hash)
         if token is None:
-            raise unauthorized()
+            raise unauthorized_error()
         return self._replace(token=token)
 
-    def require(self, principal: Principal) -> None:
+    def require_principal(self, principal: Principal) -> None:
         """Raise a 403 unless the token acts for this principal."""
-        if not self.person.may_be(principal):
-            raise forbidden(f"the token {self.token.name} does not act for {principal}")
+        if not self.person.may_act_as(principal):
+            raise forbidden_error(f"the token {self.token.name} does not act for {principal}")
 
-    def record(self, act: str, **details: Any) -> None:
+    def record_in_audit_trail(self, act: str, **details: Any) -> None:
         """Append a write to the audit trail, with the token's name. Call this before sending it. Raises OSError."""
-        self.api.people.note(self.person, act, **details)
+        self.api.people.record_in_audit_trail(self.person, act, **details)

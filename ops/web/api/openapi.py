@@ -40,9 +40,9 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
     }  # fmt: skip
     paths: dict[str, Schema] = {}
     for endpoint in endpoints:
-        operation = _operation(endpoint, schemas)
+        operation = _build_operation(endpoint, schemas)
         if endpoint.parameters:
-            operation["parameters"] = _parameters(endpoint, parameters[endpoint.parameters])
+            operation["parameters"] = _parameter_schemas(endpoint, parameters[endpoint.parameters])
         paths.setdefault(API_PATH + endpoint.path, {})[endpoint.method.lower()] = operation
     return {
         "openapi": "3.1.0",
@@ -53,10 +53,10 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
     }
 
 
-def _operation(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
+def _build_operation(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
     summary, _, description = (inspect.getdoc(endpoint.handler) or "").partition("\n\n")
     operation: Schema = {
-        "operationId": endpoint.handler.__name__, "summary": summary, "responses": _responses(endpoint, schemas),
+        "operationId": endpoint.handler.__name__, "summary": summary, "responses": _response_schemas(endpoint, schemas),
     }  # fmt: skip
     if description:
         operation["description"] = description
@@ -67,10 +67,10 @@ def _operation(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
     return operation
 
 
-def _parameters(endpoint: Endpoint, struct: Schema) -> list[Schema]:
+def _parameter_schemas(endpoint: Endpoint, struct: Schema) -> list[Schema]:
     parameters = []
     for name, field in struct["properties"].items():
-        schema = _without_null(field)
+        schema = _schema_without_null(field)
         description = {"description": schema.pop("description")} if "description" in schema else {}
         location = "path" if f"{{{name}}}" in endpoint.path else "query"
         is_required = endpoint.fields[name].required
@@ -78,14 +78,14 @@ def _parameters(endpoint: Endpoint, struct: Schema) -> list[Schema]:
     return parameters
 
 
-def _without_null(schema: Schema) -> Schema:
+def _schema_without_null(schema: Schema) -> Schema:
     """Remove null from a parameter's schema. A parameter can be omitted, but a URL cannot express null."""
     keywords = {key: value for key, value in schema.items() if key != "anyOf" and value is not None}
     options = [option for option in schema.get("anyOf", ()) if option != {"type": "null"}]
     return keywords | ({"anyOf": options} if len(options) > 1 else options[0] if options else {})
 
 
-def _responses(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
+def _response_schemas(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
     content = {_JSON: {"schema": schemas[endpoint.response]}} if endpoint.response else {}
     for media_type in endpoint.media_types:
         content[media_type] = {"schema": {"type": "object" if media_type == _JSON else "string"}}

@@ -36,7 +36,7 @@ class ApiError(Exception):
         self.problem = Problem(HTTPStatus(status).phrase, status, detail, code, field)
         self._headers = headers
 
-    def response(self) -> Response:
+    def to_response(self) -> Response:
         return Response(msgspec.json.encode(self.problem), self.problem.status, self._headers, MEDIA_TYPE)
 
     def reconnect_response(self) -> Response:
@@ -45,24 +45,24 @@ class ApiError(Exception):
         return Response(content, headers=self._headers, media_type=EVENT_STREAM)
 
 
-def bad_field(field: str, reason: str) -> ApiError:
+def invalid_field_error(field: str, reason: str) -> ApiError:
     return ApiError(422, f"{field}: {reason}", code="BAD_FIELD", field=field)
 
 
-def not_found(field: str, name: object) -> ApiError:
+def not_found_error(field: str, name: object) -> ApiError:
     """Return the error for an unknown term, faculty, room, building, program or request."""
     return ApiError(404, f"there is no {field} {name}", field=field)
 
 
-def unauthorized() -> ApiError:
+def unauthorized_error() -> ApiError:
     detail = "no valid token; send `Authorization: Bearer TOKEN` with a token from `aulario web token new`"
     return ApiError(401, detail, headers={"WWW-Authenticate": "Bearer"})
 
 
-def forbidden(detail: str) -> ApiError:
+def forbidden_error(detail: str) -> ApiError:
     return ApiError(403, detail, code="FORBIDDEN")
 
 
-def unavailable(reason: str) -> ApiError:
+def unavailable_error(reason: str) -> ApiError:
     """Return the error that tells the client to send the same request again."""
     return ApiError(503, f"{reason}; send the same request again", headers={"Retry-After": str(RETRY_AFTER_S)})

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 import click
 
 from nodes.keys.principals import Principal
-from ops.cluster.grants.commands import open_log, warn_if_local
+from ops.cluster.grants.commands import open_grant_log, warn_if_not_replicated
 from ops.cluster.grants.model import TOKEN
-from ops.cluster.keys import named_principal
+from ops.cluster.keys import parse_principal
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.options import configuration, directory_option
-from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable
-from ops.terminal.time_zone import local
+from ops.terminal.options import directory_option, load_configuration
+from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
+from ops.terminal.time_zone import local_datetime
 
 if TYPE_CHECKING:
     from ops.web.authentication import UserSessions
@@ -33,7 +33,7 @@ def token() -> None:
 
 @token.command()
 @click.argument("name")
-@click.option("--as", "principals", type=named_principal, multiple=True, metavar="PRINCIPAL",
+@click.option("--as", "principals", type=parse_principal, multiple=True, metavar="PRINCIPAL",
               help="Act for this principal. May be repeated (default: auditor:local).")  # fmt: skip
 @directory_option
 def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
@@ -46,21 +46,21 @@ def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
       aulario web token new door-signs --dir cluster
       aulario web token new sis --as operator:local --as 'program:1/*' --dir cluster
     """
-    from ops.text.translations import texts_of
+    from ops.text.translations import get_translations
     from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token
 
     try:
-        secret, is_shared = create_token(_sessions(directory), name, principals or (READ_ONLY,))
+        secret, is_shared = create_token(_open_user_sessions(directory), name, principals or (READ_ONLY,))
     except TokenRefused as error:
-        raise CommandExit(texts_of("en")(error.key, **error.values), USAGE) from None
+        raise CommandExit(get_translations("en")(error.key, **error.values), USAGE) from None
     click.echo(secret)
-    warn_if_local(is_shared, "the token works")
+    warn_if_not_replicated(is_shared, "the token works")
 
 
 @token.command("list")
 @directory_option
 @output_option(TABLE, JSON)
-def list_command(directory: Path, output: str) -> None:
+def list_tokens(directory: Path, output: str) -> None:
     """List the tokens by name, with the principals whose keys are still valid.
 
     \b
@@ -68,11 +68,11 @@ def list_command(directory: Path, output: str) -> None:
       aulario web token list --dir cluster
     """
     rows = []
-    for entry in _sessions(directory).grants.all(TOKEN):
+    for entry in _open_user_sessions(directory).grants.list_valid_grants(TOKEN):
         principals = list(map(str, entry.principals))
         rows.append({
             "name": entry.name, "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
-            "created": str(local(entry.created_us).date()), "created_by": entry.creator or None,
+            "created": str(local_datetime(entry.created_us).date()), "created_by": entry.creator or None,
         })  # fmt: skip
     print_rows(rows, ("name", "as", "created", "created_by"), output)
 
@@ -87,22 +87,22 @@ def revoke(name: str, directory: Path) -> None:
     Example:
       aulario web token revoke door-signs --dir cluster
     """
-    from ops.web.api.tokens import tokens_named
+    from ops.web.api.tokens import find_tokens_by_name
 
-    people = _sessions(directory)
-    tokens = tokens_named(people, name)
+    people = _open_user_sessions(directory)
+    tokens = find_tokens_by_name(people, name)
     if not tokens:
-        raise CommandExit(f"there is no token {printable(name)}; `aulario web token list` shows the names", USAGE)
+        raise CommandExit(f"there is no token {printable_text(name)}; `aulario web token list` shows the names", USAGE)
     is_shared = people.grants.revoke(tokens)
     click.echo(f"Revoked token {name}.")
-    warn_if_local(is_shared, "the revocation applies")
+    warn_if_not_replicated(is_shared, "the revocation applies")
 
 
-def _sessions(directory: Path) -> UserSessions:
+def _open_user_sessions(directory: Path) -> UserSessions:
     from ops.web.authentication import UserSessions
 
     directory = directory.absolute()
-    config = configuration(directory, None)
+    config = load_configuration(directory, None)
     if not any(server.data.exists() for server in config.servers):
         raise CommandExit(f"{directory} has no server's data; manage tokens on a server's machine", USAGE)
-    return UserSessions(config, directory, open_log(config))
+    return UserSessions(config, directory, open_grant_log(config))

@@ -40,11 +40,11 @@ def create_token(
     """Create a token. Raises TokenRefused, KeysError if a principal is not allowed here, and like `GrantStore`."""
     if not _NAME.fullmatch(name):
         raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
-    keys = people.keys_for(principals, creator)
+    keys = people.key_fingerprints_for(principals, creator)
     secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
-    token = Grant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.label if creator else "")
-    with people.grants.files.locked():
-        names = [other.name for other in people.grants.all(TOKEN)]
+    token = Grant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.audit_name if creator else "")
+    with people.grants.files.exclusive_lock():
+        names = [other.name for other in people.grants.list_valid_grants(TOKEN)]
         if name in names:
             raise TokenRefused("tokens.name_taken", name=name)
         if len(names) >= TOKENS_MAX:
@@ -52,6 +52,6 @@ def create_token(
         return NewToken(secret, people.grants.create(token, creator.attribution if creator else None))
 
 
-def tokens_named(people: UserSessions, name: str) -> list[Grant]:
+def find_tokens_by_name(people: UserSessions, name: str) -> list[Grant]:
     """Return the tokens with this name. There can be several if machines created them while they were apart."""
-    return [token for token in people.grants.all(TOKEN) if token.name == name]
+    return [token for token in people.grants.list_valid_grants(TOKEN) if token.name == name]

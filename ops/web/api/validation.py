@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 import msgspec
 
 from ops.web.api.endpoints import Endpoint, Input
-from ops.web.api.problems import ApiError, bad_field
+from ops.web.api.problems import ApiError, invalid_field_error
 
 _LOCATED: Final = re.compile(r"(?P<reason>.*?)(?: - at `\$\.?(?P<path>[^`]*)`)?", re.DOTALL)
 _NAMED: Final = re.compile(r"Object (?P<fault>contains unknown|missing required) field `(?P<name>.*)`", re.DOTALL)
@@ -32,16 +32,18 @@ def parse_parameters(endpoint: Endpoint, path_values: Mapping[str, str], query: 
             accepted_names = (
                 ", ".join(field_name for field_name in endpoint.fields if field_name not in path_values) or "none"
             )
-            raise bad_field(_displayable(name), f"unknown parameter; this route accepts {accepted_names}")
+            raise invalid_field_error(
+                _sanitize_field_name(name), f"unknown parameter; this route accepts {accepted_names}"
+            )
         if name in texts:
-            raise bad_field(name, "the parameter is repeated")
+            raise invalid_field_error(name, "the parameter is repeated")
         texts[name] = text
     values = {}
     for name, field in endpoint.fields.items():
         if name in texts:
-            values[field.name] = _convert(name, texts[name], field.type)
+            values[field.name] = _convert_parameter(name, texts[name], field.type)
         elif field.required:
-            raise bad_field(name, "the parameter is required")
+            raise invalid_field_error(name, "the parameter is required")
     return endpoint.parameters(**values) if endpoint.parameters else None
 
 
@@ -49,45 +51,47 @@ def parse_body(endpoint: Endpoint, content: bytes) -> Input | None:
     """Return the JSON body, or None if the endpoint has none. Raises ApiError."""
     if endpoint.body is None:
         if content:
-            raise bad_field("body", "this route takes no body")
+            raise invalid_field_error("body", "this route takes no body")
         return None
     # msgspec checks the length of an array only after it has built every item, so estimate the size first.
     if content.count(b"{") > OBJECTS_MAX or content.count(b",") > VALUES_MAX:
-        raise bad_field("body", f"more than {OBJECTS_MAX:,} objects or {VALUES_MAX:,} values; send a shorter list")
+        raise invalid_field_error(
+            "body", f"more than {OBJECTS_MAX:,} objects or {VALUES_MAX:,} values; send a shorter list"
+        )
     try:
         return msgspec.json.decode(content.removeprefix(BOM_UTF8), type=endpoint.body)
     except msgspec.ValidationError as error:
-        raise _body_error(str(error)) from None
+        raise _invalid_body_error(str(error)) from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise bad_field("body", f"expected JSON in UTF-8 ({error})") from None
+        raise invalid_field_error("body", f"expected JSON in UTF-8 ({error})") from None
 
 
-def _convert(name: str, text: str, kind: Any) -> Any:
+def _convert_parameter(name: str, text: str, kind: Any) -> Any:
     if _SURROGATE.search(text):
-        raise bad_field(name, "expected text in UTF-8")
+        raise invalid_field_error(name, "expected text in UTF-8")
     try:
         value = msgspec.convert(text, kind, strict=False)
     except msgspec.ValidationError as error:
-        raise bad_field(name, _lowercased(str(error).replace(" | null", ""))) from None
+        raise invalid_field_error(name, _lowercase_first_letter(str(error).replace(" | null", ""))) from None
     if value is None:  # msgspec reads "null" as None, which would drop the filter
-        raise bad_field(name, "expected a value; omit the parameter instead")
+        raise invalid_field_error(name, "expected a value; omit the parameter instead")
     return value
 
 
-def _body_error(message: str) -> ApiError:
+def _invalid_body_error(message: str) -> ApiError:
     """Extract the field from msgspec's message, which is the only place that has it."""
     located = _LOCATED.fullmatch(message)
     assert located is not None, "the pattern matches any text"
     reason, path = located["reason"], located["path"]
     if match := _NAMED.fullmatch(reason):
-        field = ".".join(filter(None, (path, _displayable(match["name"]))))
-        return bad_field(field, "unknown field" if "unknown" in match["fault"] else "the field is required")
-    return bad_field(path or "body", _lowercased(reason))
+        field = ".".join(filter(None, (path, _sanitize_field_name(match["name"]))))
+        return invalid_field_error(field, "unknown field" if "unknown" in match["fault"] else "the field is required")
+    return invalid_field_error(path or "body", _lowercase_first_letter(reason))
 
 
-def _displayable(name: str) -> str:
+def _sanitize_field_name(name: str) -> str:
     return _SURROGATE.sub("?", name[:_NAME_SHOWN_MAX])
 
 
-def _lowercased(sentence: str) -> str:
+def _lowercase_first_letter(sentence: str) -> str:
     return sentence[:1].lower() + sentence[1:]

@@ -21,76 +21,81 @@ from nodes.keys.principals import Principal
 from ops.web import live_updates, sessions
 from ops.web.chat import landing_page
 from ops.web.chat.authentication import SESSION_S, ChatUserSessions
-from ops.web.chat.landing_page import page_path
+from ops.web.chat.landing_page import chat_page_path
 from ops.web.chat.message_history import MessageHistoryReader
 from ops.web.chat.open_page_limit import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
-from ops.web.forms import form_of
-from ops.web.server import NavigationEntry, WebApp, page, texts_in
-from ops.web.sessions import person_of
+from ops.web.forms import read_form
+from ops.web.server import NavigationEntry, WebApp, render_template, translations_for
+from ops.web.sessions import current_user
 
 PATH: Final = f"/{CHAT}/"
 TRY_LATER: Final = 1013
 """WebSocket close code "Try Again Later", sent when too many pages are open."""
 
 
-def part(chat_state: SharedChatState) -> WebApp:
+def build_app(chat_state: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
     people, open_pages = ChatUserSessions(chat_state.place), OpenPageLimiter()
     sockets: Sockets
     message_reader: MessageHistoryReader
 
-    def signed_in(connection: HTTPConnection) -> Principal | None:
+    def authenticated_principal(connection: HTTPConnection) -> Principal | None:
         """Return the person authenticated for this chat page by the university's proxy or a session cookie, if any."""
         name = connection.path_params["name"]
         by_proxy = next(
-            (identity for identity in people.of_university(person_of(connection)) if identity.name == name), None
+            (
+                identity
+                for identity in people.principals_for_proxy_user(current_user(connection))
+                if identity.name == name
+            ),
+            None,
         )
-        return by_proxy or people.with_session(name, connection.cookies.get(_cookie_name(connection), ""))
+        return by_proxy or people.principal_for_cookie(name, connection.cookies.get(_cookie_name(connection), ""))
 
-    def sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:
-        return page(
+    def render_sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:
+        return render_template(
             request, "sign_in.html", status, to="", typed=code, error=error, person=None, action=request.url.path,
             how="chat.sign_in.how", link_command=None,
         )  # fmt: skip
 
-    async def show(request: Request) -> Response:
-        principal = signed_in(request)
+    async def show_chat_page(request: Request) -> Response:
+        principal = authenticated_principal(request)
         if principal is None:
-            return sign_in_form(request, 200)
-        has_session = principal not in people.of_university(person_of(request))
-        return page(request, "chat/chat.html", person=None, who=principal, has_session=has_session)
+            return render_sign_in_form(request, 200)
+        has_session = principal not in people.principals_for_proxy_user(current_user(request))
+        return render_template(request, "chat/chat.html", person=None, who=principal, has_session=has_session)
 
     async def sign_in(request: Request) -> Response:
-        name, code = request.path_params["name"], str((await form_of(request)).get("code", ""))
+        name, code = request.path_params["name"], str((await read_form(request)).get("code", ""))
         cookie = await run_in_threadpool(people.sign_in, name, code)
         if cookie is None:
-            return sign_in_form(request, 403, code, "chat.sign_in.wrong_code")
-        response = RedirectResponse(page_path(name), 303)
-        sessions.set_cookie(request, response, _cookie_name(request), cookie, SESSION_S, page_path(name))
+            return render_sign_in_form(request, 403, code, "chat.sign_in.wrong_code")
+        response = RedirectResponse(chat_page_path(name), 303)
+        sessions.set_cookie(request, response, _cookie_name(request), cookie, SESSION_S, chat_page_path(name))
         return response
 
     async def sign_out(request: Request) -> Response:
-        path = page_path(request.path_params["name"])
+        path = chat_page_path(request.path_params["name"])
         response = RedirectResponse(path, 303)
         response.delete_cookie(_cookie_name(request), path)
         return response
 
     async def serve_websocket(websocket: WebSocket) -> None:
-        principal = signed_in(websocket)
+        principal = authenticated_principal(websocket)
         if principal is None or not open_pages.open(principal):
-            await sessions.turn_away(websocket, sessions.LOAD_ANEW if principal is None else TRY_LATER)
+            await sessions.reject_websocket(websocket, sessions.LOAD_ANEW if principal is None else TRY_LATER)
             return
         try:
             conversation = WebSocketSession(
-                websocket, principal, chat_state, sockets, message_reader, texts_in(websocket)
+                websocket, principal, chat_state, sockets, message_reader, translations_for(websocket)
             )
-            await conversation.run(lambda: signed_in(websocket) is not None)
+            await conversation.run(lambda: authenticated_principal(websocket) is not None)
         finally:
             open_pages.close(principal)
 
     @asynccontextmanager
-    async def running(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
+    async def lifespan(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, message_reader
         with open_sockets() as sockets:
             message_reader = MessageHistoryReader(chat_state.place.config, sockets)
@@ -103,16 +108,16 @@ def part(chat_state: SharedChatState) -> WebApp:
         name=CHAT,
         folder=Path(__file__).parent,
         routes=[
-            *landing_page.routes(people),
-            Route(PATH + "{name}/", show),
+            *landing_page.build_routes(people),
+            Route(PATH + "{name}/", show_chat_page),
             Route(PATH + "{name}/", sign_in, methods=["POST"]),
             Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
             WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
         navigation=[
-            NavigationEntry(landing_page.PATH, "chat.people.title", is_for=partial(landing_page.is_for, people))
+            NavigationEntry(landing_page.PATH, "chat.people.title", is_for=partial(landing_page.may_use_chat, people))
         ],
-        running=running,
+        running=lifespan,
         own_people=PATH,
     )
 

@@ -19,8 +19,8 @@ from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
-from ops.cluster.sign_in_codes import new_code, take
-from ops.web.authentication import SignedInUser, signer_of
+from ops.cluster.sign_in_codes import create_sign_in_code, redeem_sign_in_code
+from ops.web.authentication import SignedInUser, load_cookie_signer
 
 SESSION_S: Final = 30 * 24 * 3600
 
@@ -30,23 +30,26 @@ class ChatUserSessions:
 
     def __init__(self, location: ChatLocation) -> None:
         """Load the cookie signing key. Raises OSError."""
-        self._keys: Path = location.config.keys
-        self._campus = location.campus
-        self._signer: URLSafeTimedSerializer = signer_of(location.campus, "chat")
+        self._key_directory: Path = location.config.keys
+        self._cluster_directory = location.campus
+        self._cookie_signer: URLSafeTimedSerializer = load_cookie_signer(location.campus, "chat")
         self._fingerprints: dict[Principal, str] = {}
 
-    def everyone(self) -> Sequence[Principal]:
+    def list_participants(self) -> Sequence[Principal]:
         """Return all participants except the room announcement bot, sorted by name. Raises OSError."""
-        owners = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
+        owners = {owner_of(name, KINDS) for name, _ in allowed_files(self._key_directory)} - {
+            None,
+            Principal(USER, ANNOUNCER),
+        }
         return sorted(
             (owner for owner in owners if owner and owner.kind in PERSONS),
             key=lambda owner: (fold_for_search(owner.name), owner),
         )
 
-    def new_code(self, person: Principal) -> str:
+    def create_sign_in_code(self, person: Principal) -> str:
         """Create a single-use sign-in code for `person`. Raises KeysError or OSError."""
-        load_secret(self._keys, person)  # raises if there is no such person
-        return new_code(self._campus, str(person), expires=False)
+        load_secret(self._key_directory, person)  # raises if there is no such person
+        return create_sign_in_code(self._cluster_directory, str(person), expires=False)
 
     def sign_in(self, name: str, code: str) -> str | None:
         """Exchange a single-use sign-in code for a session cookie for the chat page of the person `name`.
@@ -54,24 +57,24 @@ class ChatUserSessions:
         Return None if the code is invalid or was issued to someone else, or if the person's key is no longer allowed.
         Raise OSError if the stored codes cannot be accessed.
         """
-        owner = _parse_person(take(self._campus, code, expires=False) or "")
+        owner = _parse_person(redeem_sign_in_code(self._cluster_directory, code, expires=False) or "")
         if owner is None or owner.name != name or not self._has_allowed_key(owner):
             return None
-        cookie = self._signer.dumps([str(owner), self._fingerprints[owner]])
+        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints[owner]])
         assert isinstance(cookie, str)
         return cookie
 
-    def with_session(self, name: str, cookie: str) -> Principal | None:
+    def principal_for_cookie(self, name: str, cookie: str) -> Principal | None:
         """Return the person that a session cookie identifies, if it is for `name`'s page and their key is allowed."""
         try:
-            text, fingerprint = self._signer.loads(cookie, max_age=SESSION_S)
+            text, fingerprint = self._cookie_signer.loads(cookie, max_age=SESSION_S)
         except (BadData, ValueError, TypeError):
             return None
         owner = _parse_person(text)
-        is_same = owner is not None and owner.name == name and self._is_allowed(owner, fingerprint)
+        is_same = owner is not None and owner.name == name and self._is_key_allowed(owner, fingerprint)
         return owner if is_same else None
 
-    def of_university(self, person: SignedInUser | None) -> Sequence[Principal]:
+    def principals_for_proxy_user(self, person: SignedInUser | None) -> Sequence[Principal]:
         """Return the chat identities (principals) of a person authenticated by the university's proxy.
 
         These are the principals listed in the configuration, or else the user with the same name.
@@ -85,15 +88,15 @@ class ChatUserSessions:
 
     def _has_allowed_key(self, owner: Principal) -> bool:
         """Return whether the person has an allowed key on this machine."""
-        if owner not in self._fingerprints or not self._is_allowed(owner, self._fingerprints[owner]):
+        if owner not in self._fingerprints or not self._is_key_allowed(owner, self._fingerprints[owner]):
             try:
-                self._fingerprints[owner] = load_secret(self._keys, owner).public.fingerprint
+                self._fingerprints[owner] = load_secret(self._key_directory, owner).public.fingerprint
             except KeysError:
                 return False
-        return self._is_allowed(owner, self._fingerprints[owner])
+        return self._is_key_allowed(owner, self._fingerprints[owner])
 
-    def _is_allowed(self, owner: Principal, fingerprint: str) -> bool:
-        return (allowed_directory(self._keys) / f"{file_name(owner)}.{fingerprint}.toml").exists()
+    def _is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
+        return (allowed_directory(self._key_directory) / f"{file_name(owner)}.{fingerprint}.toml").exists()
 
 
 def _parse_person(text: str) -> Principal | None:

@@ -16,71 +16,73 @@ from es.name_validation import fold_for_search
 from nodes.keys.principals import Principal
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import operator_of
-from ops.web.rooms.views.downloads import file_of
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import operator_principal
+from ops.web.rooms.views.downloads import table_download
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 
 PATH: Final = "/mensajes"
 SHOWN_MAX: Final = 50
 
 
-def page_path(name: str) -> str:
+def chat_page_path(name: str) -> str:
     """Return the path of a person's chat page."""
     return f"/chat/{quote(name, safe='')}/"
 
 
-def is_for(people: ChatUserSessions, person: SignedInUser) -> bool:
+def may_use_chat(people: ChatUserSessions, person: SignedInUser) -> bool:
     """Return whether a user can create chat links, or has a chat identity."""
-    return operator_of(person) is not None or bool(people.of_university(person))
+    return operator_principal(person) is not None or bool(people.principals_for_proxy_user(person))
 
 
-def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
+def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     """Return the routes of `/mensajes`."""
 
-    def search(query: str) -> Sequence[Principal]:
-        return [person for person in people.everyone() if fold_for_search(query) in fold_for_search(person.name)]
+    def search_people(query: str) -> Sequence[Principal]:
+        return [
+            person for person in people.list_participants() if fold_for_search(query) in fold_for_search(person.name)
+        ]
 
-    def show(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
-        matches = search(query)
-        return page(
+    def render_people_page(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
+        matches = search_people(query)
+        return render_template(
             request, "chat/people.html", typed=query, links=links, count=len(matches), people=matches[:SHOWN_MAX],
-            own=people.of_university(person_of(request)), is_operator=True, page_path=page_path,
+            own=people.principals_for_proxy_user(current_user(request)), is_operator=True, page_path=chat_page_path,
         )  # fmt: skip
 
-    def new_link(request: Request, person: Principal) -> str:
+    def create_sign_in_link(request: Request, person: Principal) -> str:
         """Create a sign-in link with the host name that the operator's browser used, and add it to the audit trail."""
-        operator = person_of(request)
+        operator = current_user(request)
         assert operator is not None, "this route requires a signed-in person"
-        request.state.people.note(operator, "made a link", whose=str(person))
+        request.state.people.record_in_audit_trail(operator, "made a link", whose=str(person))
         host = f"{request.url.scheme}://{request.headers['host']}"
-        return f"{host}{page_path(person.name)}#{people.new_code(person)}"
+        return f"{host}{chat_page_path(person.name)}#{people.create_sign_in_code(person)}"
 
-    async def index(request: Request) -> Response:
-        identities = people.of_university(person_of(request))
-        if operator_of(person_of(request)) is not None:
-            return await run_in_threadpool(show, request, request.query_params.get("q", ""), {})
+    async def show_landing_page(request: Request) -> Response:
+        identities = people.principals_for_proxy_user(current_user(request))
+        if operator_principal(current_user(request)) is not None:
+            return await run_in_threadpool(render_people_page, request, request.query_params.get("q", ""), {})
         if len(identities) == 1:
-            return RedirectResponse(page_path(identities[0].name), 303)
-        return page(request, "chat/people.html", own=identities, is_operator=False, page_path=page_path)
+            return RedirectResponse(chat_page_path(identities[0].name), 303)
+        return render_template(request, "chat/people.html", own=identities, is_operator=False, page_path=chat_page_path)
 
     async def create_links(request: Request) -> Response:
-        if operator_of(person_of(request)) is None:
+        if operator_principal(current_user(request)) is None:
             raise HTTPException(403)
-        form, translate = await form_of(request), texts_in(request)
+        form, translate = await read_form(request), translations_for(request)
         query, selected_name = str(form.get("q", "")), str(form.get("persona", ""))
         selected_people = [
-            person for person in await run_in_threadpool(search, query) if selected_name in ("", str(person))
+            person for person in await run_in_threadpool(search_people, query) if selected_name in ("", str(person))
         ]
         if selected_name:
-            links = {person: new_link(request, person) for person in selected_people}
-            return await run_in_threadpool(show, request, query, links)
+            links = {person: create_sign_in_link(request, person) for person in selected_people}
+            return await run_in_threadpool(render_people_page, request, query, links)
         headings = [translate(f"chat.people.{name}") for name in ("name", "role", "link")]
         rows = [
-            (person.name, translate(f"chat.roles.{person.kind}"), new_link(request, person))
+            (person.name, translate(f"chat.roles.{person.kind}"), create_sign_in_link(request, person))
             for person in selected_people
         ]
-        return file_of(translate("chat.people.file"), "links.xlsx", headings, rows)
+        return table_download(translate("chat.people.file"), "links.xlsx", headings, rows)
 
-    return [Route(PATH, index), Route(PATH, create_links, methods=["POST"])]
+    return [Route(PATH, show_landing_page), Route(PATH, create_links, methods=["POST"])]

@@ -26,20 +26,20 @@ class MessageHistoryReader:
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:
         self._config, self._sockets = config, sockets
-        self._caller: RpcClient | None = None
-        self._starts: dict[str, int] = {}
+        self._rpc_client: RpcClient | None = None
+        self._first_number_by_group: dict[str, int] = {}
         """Message number from which to read each group's history. It is cached because stores can only be read forward.
         """
 
-    async def latest(self, group: str) -> Sequence[MessageRecord]:
+    async def read_latest(self, group: str) -> Sequence[MessageRecord]:
         """Return a group's last LATEST_MAX messages. Raises RequestFailed or KeysError."""
         messages: list[MessageRecord] = []
-        after_number: int | None = self._starts.get(group, 0)
+        after_number: int | None = self._first_number_by_group.get(group, 0)
         while after_number is not None:
-            records, after_number = await self._storage().read(group, after_number)
+            records, after_number = await self._get_storage_client().read(group, after_number)
             messages = [*messages, *records][-LATEST_MAX:]
         if len(messages) == LATEST_MAX:
-            self._starts[group] = messages[0].number - 1
+            self._first_number_by_group[group] = messages[0].number - 1
         return messages
 
     async def read(self, group: str, numbers: Collection[int]) -> Sequence[MessageRecord]:
@@ -47,7 +47,7 @@ class MessageHistoryReader:
         messages: list[MessageRecord] = []
         for _ in range(ATTEMPTS):
             try:
-                messages = await self._read(group, numbers)
+                messages = await self._try_read_messages(group, numbers)
             except (RequestFailed, KeysError):
                 break
             if len(messages) >= len(numbers):
@@ -55,9 +55,9 @@ class MessageHistoryReader:
             await asyncio.sleep(RETRY_S)
         return messages
 
-    async def _read(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
+    async def _try_read_messages(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
         """Make one attempt to read a group's messages from the stores. Raises RequestFailed or KeysError."""
-        storage, last = self._storage(), max(numbers)
+        storage, last = self._get_storage_client(), max(numbers)
         messages: list[MessageRecord] = []
         after_number: int | None = min(numbers) - 1
         while after_number is not None and after_number < last:
@@ -65,13 +65,13 @@ class MessageHistoryReader:
             messages += [record for record in records if record.number in numbers]
         return messages
 
-    def _storage(self) -> QuorumClient:
+    def _get_storage_client(self) -> QuorumClient:
         """Return a storage client, connecting on first use. Raises KeysError."""
-        if self._caller is None:  # created lazily: a chat that is still being set up has no keys
-            self._caller = RpcClient(self._config, OPERATOR, self._sockets)
-        return QuorumClient(self._caller)
+        if self._rpc_client is None:  # created lazily: a chat that is still being set up has no keys
+            self._rpc_client = RpcClient(self._config, OPERATOR, self._sockets)
+        return QuorumClient(self._rpc_client)
 
     async def close(self) -> None:
         """Close the connections."""
-        if self._caller is not None:
-            await self._caller.close()
+        if self._rpc_client is not None:
+            await self._rpc_client.close()

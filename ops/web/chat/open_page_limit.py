@@ -17,18 +17,20 @@ class OpenPageLimiter:
     """Count open chat pages per person. Once PAGES_MAX are open, only people already connected may open more."""
 
     def __init__(self) -> None:
-        self._pages = Counter[Principal]()
+        self._open_page_counts = Counter[Principal]()
         self._closed_at_s: dict[Principal, float] = {}
 
     def open(self, principal: Principal) -> bool:
         """Count a new page and return True, or return False if it is refused."""
-        is_connected = self._pages[principal] > 0 or time.monotonic() < self._closed_at_s.get(principal, 0.0) + KEPT_S
-        if self._pages.total() >= PAGES_MAX and not is_connected:
+        is_connected = (
+            self._open_page_counts[principal] > 0 or time.monotonic() < self._closed_at_s.get(principal, 0.0) + KEPT_S
+        )
+        if self._open_page_counts.total() >= PAGES_MAX and not is_connected:
             return False
-        self._pages[principal] += 1
+        self._open_page_counts[principal] += 1
         return True
 
     def close(self, principal: Principal) -> None:
         """Record that one of the person's pages has closed."""
-        self._pages[principal] -= 1
+        self._open_page_counts[principal] -= 1
         self._closed_at_s[principal] = time.monotonic()

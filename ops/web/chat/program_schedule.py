@@ -10,8 +10,8 @@ from itertools import chain, groupby, starmap
 from typing import Final, NamedTuple
 
 from ops.terminal import time_zone
-from ops.text.meeting_times import times_in_words, weeks_in_words
-from ops.text.room_ranges import shortened
+from ops.text.meeting_times import time_range_in_words, weeks_in_words
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -19,7 +19,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, week_of
+from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, weekly_timetable
 
 SHARE: Final = 10
 """Reloading the meetings may take at most 1/SHARE of the elapsed time."""
@@ -56,43 +56,43 @@ class ProgramScheduleCache:
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
-        self._history, self._map_builder, self._configured = follower.history, map_builder, frozenset(programs)
-        self._meetings: Mapping[str, Sequence[tuple[str, Meeting]]] = {}
+        self._history, self._map_builder, self._configured_programs = follower.history, map_builder, frozenset(programs)
+        self._meetings_by_program: Mapping[str, Sequence[tuple[str, Meeting]]] = {}
         """The terms and weekly meetings of each program."""
-        self._terms: Sequence[Sequence[str]] = ()
+        self._terms_by_day: Sequence[Sequence[str]] = ()
         """The terms that apply today and on each of the next seven days."""
-        self._read_seq = -1
-        self._read_again_s = 0.0
-        self._now = date.min, 0
-        self._cache: dict[tuple[str, str], ProgramSchedule | None] = {}
+        self._last_read_seq = -1
+        self._next_refresh_s = 0.0
+        self._current_date_and_minute = date.min, 0
+        self._cached_schedules: dict[tuple[str, str], ProgramSchedule | None] = {}
 
-    def of(self, group: str, translate: Translations) -> ProgramSchedule | None:
+    def get_schedule(self, group: str, translate: Translations) -> ProgramSchedule | None:
         """Return the localized schedule of the program that `group` is named after, or None if it is not a program.
 
         The same object is returned until the schedule may have changed.
         """
         self._refresh()
         key = group, translate.language
-        if key not in self._cache:
-            self._cache[key] = self._build(group, translate)
-        return self._cache[key]
+        if key not in self._cached_schedules:
+            self._cached_schedules[key] = self._build_schedule(group, translate)
+        return self._cached_schedules[key]
 
     def is_program(self, group: str) -> bool:
         """Return whether a group is named after a program."""
-        return group in self._configured or group in self._history.programs.values()
+        return group in self._configured_programs or group in self._history.programs.values()
 
-    def _build(self, group: str, translate: Translations) -> ProgramSchedule | None:
+    def _build_schedule(self, group: str, translate: Translations) -> ProgramSchedule | None:
         if not self.is_program(group):
             return None
-        meetings = filter(None, starmap(self._next_occurrence, self._meetings.get(group, ())))
-        days = _from_now(self._history, meetings, *self._now, translate)
-        return ProgramSchedule(self._terms[0][0], *_split_days(days))
+        meetings = filter(None, starmap(self._next_occurrence, self._meetings_by_program.get(group, ())))
+        days = _upcoming_days(self._history, meetings, *self._current_date_and_minute, translate)
+        return ProgramSchedule(self._terms_by_day[0][0], *_split_visible_and_collapsed(days))
 
     def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
         """Return None if a meeting is not in this room the next time that its hour comes."""
-        dated_times, (today, minute) = meeting_dates(self._history, meeting), self._now
-        days_ahead = _days_ahead(meeting, today, minute)
-        if term not in self._terms[days_ahead or 0]:
+        dated_times, (today, minute) = meeting_dates(self._history, meeting), self._current_date_and_minute
+        days_ahead = _days_until_meeting(meeting, today, minute)
+        if term not in self._terms_by_day[days_ahead or 0]:
             return None
         if dated_times.calendar is None or days_ahead is None:
             return meeting
@@ -103,29 +103,31 @@ class ProgramScheduleCache:
         moment = time_zone.now()
         today, minute = moment.date(), 60 * moment.hour + moment.minute
         now = today, minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
-        is_new_day = today != self._now[0]
-        if now != self._now:
-            self._now = now
-            self._cache.clear()
+        is_new_day = today != self._current_date_and_minute[0]
+        if now != self._current_date_and_minute:
+            self._current_date_and_minute = now
+            self._cached_schedules.clear()
         now_s = time.monotonic()
-        if is_new_day or (self._read_seq != self._history.seq and now_s >= self._read_again_s):
+        if is_new_day or (self._last_read_seq != self._history.seq and now_s >= self._next_refresh_s):
             self._read_meetings(today)
-            self._cache.clear()
-            self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
+            self._cached_schedules.clear()
+            self._next_refresh_s = now_s + SHARE * (time.monotonic() - now_s)
 
     def _read_meetings(self, today: date) -> None:
         history, by_program = self._history, defaultdict(list)
-        self._read_seq = history.seq
-        self._terms = [self._map_builder.terms_on(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)]
-        for term in dict.fromkeys(chain.from_iterable(self._terms)):
+        self._last_read_seq = history.seq
+        self._terms_by_day = [
+            self._map_builder.terms_for_date(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)
+        ]
+        for term in dict.fromkeys(chain.from_iterable(self._terms_by_day)):
             if term in history.terms and history.terms[term].closed_seq is None:
-                for meeting in week_of(history, term, today=today):
+                for meeting in weekly_timetable(history, term, today=today):
                     if not meeting.waits:
                         by_program[meeting.program].append((term, meeting))
-        self._meetings = by_program
+        self._meetings_by_program = by_program
 
 
-def _from_now(
+def _upcoming_days(
     history: RequestHistory, meetings: Iterable[Meeting], today: date, minute: int, translate: Translations
 ) -> Iterator[ScheduleDay]:
     """Yield a schedule for the next seven days, starting today at `minute` (minutes since midnight).
@@ -135,19 +137,21 @@ def _from_now(
     """
     by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
     for meeting in meetings:
-        by_day[_days_ahead(meeting, today, minute)].append(meeting)
+        by_day[_days_until_meeting(meeting, today, minute)].append(meeting)
     for days_ahead in (0, None, *range(1, len(DAYS) + 1)):
         if days_ahead in by_day:
-            yield ScheduleDay(_heading(today, days_ahead, translate), _lines(history, by_day[days_ahead], translate))
+            yield ScheduleDay(
+                _day_heading(today, days_ahead, translate), _meeting_lines(history, by_day[days_ahead], translate)
+            )
 
 
-def _days_ahead(meeting: Meeting, today: date, minute: int) -> int | None:
+def _days_until_meeting(meeting: Meeting, today: date, minute: int) -> int | None:
     """Return the number of days until a weekly meeting, or None for a room that is held all week."""
     days_ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
     return len(DAYS) if days_ahead == 0 and meeting.end <= minute else days_ahead
 
 
-def _heading(today: date, days_ahead: int | None, translate: Translations) -> str:
+def _day_heading(today: date, days_ahead: int | None, translate: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if days_ahead is None:
         return translate("chat.rooms.all_week")
@@ -156,7 +160,7 @@ def _heading(today: date, days_ahead: int | None, translate: Translations) -> st
     return day.capitalize() if days_ahead else translate("chat.rooms.today", day=day)
 
 
-def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
+def _split_visible_and_collapsed(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
     """Split a schedule into its first VISIBLE_LINES lines, which are shown immediately, and the collapsed remainder."""
     visible, collapsed, lines_left = [], [], VISIBLE_LINES
     for name, lines in days:
@@ -169,7 +173,9 @@ def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Seq
     return visible, collapsed
 
 
-def _lines(history: RequestHistory, meetings: Iterable[Meeting], translate: Translations) -> Sequence[ScheduleLine]:
+def _meeting_lines(
+    history: RequestHistory, meetings: Iterable[Meeting], translate: Translations
+) -> Sequence[ScheduleLine]:
     """Return one line per meeting time and section, listing all its rooms."""
 
     def sort_key(meeting: Meeting) -> tuple[int, int, str, int, str]:
@@ -178,21 +184,21 @@ def _lines(history: RequestHistory, meetings: Iterable[Meeting], translate: Tran
     lines = []
     for (start, end, group, weeks, title), same_line in groupby(sorted(meetings, key=sort_key), sort_key):
         members = list(same_line)
-        times = "" if members[0].day is None else times_in_words(start, end)
+        times = "" if members[0].day is None else time_range_in_words(start, end)
         if weeks:
             times = translate("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
-        rooms = rooms_named([meeting.room for meeting in members])
+        rooms = format_rooms_with_building([meeting.room for meeting in members])
         section = group and translate("chat.rooms.group", group=group)
         lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, (section, title)))))
     return lines
 
 
-def rooms_named(rooms: Sequence[Room]) -> str:
+def format_rooms_with_building(rooms: Sequence[Room]) -> str:
     """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
     texts = []
     in_buildings = sorted(rooms, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
     for building, members in groupby(in_buildings, lambda room: room.building):
         ids = [room.id for room in members]
-        text = shortened(ids) or ""
+        text = abbreviate_room_ids(ids) or ""
         texts.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
     return ", ".join(texts)

@@ -22,16 +22,16 @@ from nodes.keys.public_keys import KeysError
 from nodes.process.logs import logger
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.sign_in_codes import web_directory
-from ops.config.directory import write_whole
+from ops.config.directory import write_file_atomically
 from ops.text.dates import dates_in_words
-from ops.text.effects import summary_of
-from ops.text.placements import booked_in_words
+from ops.text.effects import summarize_meetings
+from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
-from ops.text.requests import reason_in_words
-from ops.text.translations import LANGUAGES, Translations, texts_of
-from ops.web.chat.program_schedule import rooms_named
+from ops.text.requests import release_reason_in_words
+from ops.text.translations import LANGUAGES, Translations, get_translations
+from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import is_unsatisfiable, release_day
+from ops.web.rooms.views.localization import is_unsatisfiable, release_start_day
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
 from projections.rooms.domain.effects import effect_between
@@ -64,20 +64,20 @@ class RoomAnnouncer:
     """Background task that posts chat announcements for the log events that `follower` reads."""
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, location: ChatLocation) -> None:
-        self._follower, self._map_builder, self._location = follower, map_builder, location
-        self._path: Path = web_directory(location.campus) / "announced"
+        self._follower, self._map_builder, self._chat_location = follower, map_builder, location
+        self._position_file: Path = web_directory(location.campus) / "announced"
         self._task: asyncio.Task[None]
         self._started_us = 0
-        self._translations: OrderedDict[str, Mapping[str, str]] = OrderedDict()
+        self._translation_cache: OrderedDict[str, Mapping[str, str]] = OrderedDict()
 
-    def in_language(self, text: str, language: str) -> str:
+    def translate_announcement(self, text: str, language: str) -> str:
         """Translate an announcement to `language`. Lines missing from the translation cache are left unchanged."""
-        return "\n".join(self._translations.get(line, {}).get(language, line) for line in text.split("\n"))
+        return "\n".join(self._translation_cache.get(line, {}).get(language, line) for line in text.split("\n"))
 
     def start(self, sockets: Sockets) -> None:
         """Start the background task."""
         self._started_us = time.time_ns() // 1_000
-        self._task = asyncio.create_task(self._run(sockets))
+        self._task = asyncio.create_task(self._announce_until_cancelled(sockets))
 
     async def stop(self) -> None:
         """Cancel the background task and wait for it to end."""
@@ -85,7 +85,7 @@ class RoomAnnouncer:
         with suppress(asyncio.CancelledError):
             await self._task
 
-    async def _run(self, sockets: Sockets) -> None:
+    async def _announce_until_cancelled(self, sockets: Sockets) -> None:
         while not self._follower.freshness().is_live:
             await asyncio.sleep(LOOK_S)
         announced_seq = self._load_position()
@@ -98,9 +98,9 @@ class RoomAnnouncer:
                     events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
                     for event in reversed([event for event in events if event.seq > announced_seq]):
                         await self._announce(event, sender, operator)
-                        write_whole(self._path, str(event.seq))
+                        write_file_atomically(self._position_file, str(event.seq))
                     announced_seq = last_seq
-                    write_whole(self._path, str(announced_seq))
+                    write_file_atomically(self._position_file, str(announced_seq))
                 await asyncio.sleep(LOOK_S)
         finally:
             await sender.close()
@@ -111,7 +111,7 @@ class RoomAnnouncer:
 
         Waits until their keys exist, because the chat may still be being set up.
         """
-        config = self._location.config
+        config = self._chat_location.config
         while True:
             with suppress(KeysError):
                 return User(config, ANNOUNCER, sockets, lambda _: None), RpcClient(config, OPERATOR, sockets)
@@ -123,38 +123,42 @@ class RoomAnnouncer:
         If it was never saved, events from before this process started count as announced.
         """
         try:
-            return int(self._path.read_text())
+            return int(self._position_file.read_text())
         except (FileNotFoundError, ValueError):
             events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 
     async def _announce(self, event: LogEvent, sender: User, operator: RpcClient) -> None:
         """Post the chat announcements for a log event, retrying each after transient failures."""
-        for group, text in self._translated(event).items():
-            await self._send(group, text, sender, operator)
+        for group, text in self._build_and_cache_announcements(event).items():
+            await self._post_with_retries(group, text, sender, operator)
 
     async def _warm_translations(self) -> None:
         """Fill the translation cache by rebuilding the messages of past events."""
         for term in self._map_builder.terms():
-            self._cache_line({language: texts_of(language)("chat.told.term", term=term) for language in LANGUAGES})
+            self._cache_translated_line(
+                {language: get_translations(language)("chat.told.term", term=term) for language in LANGUAGES}
+            )
         for event in reversed(self._follower.log.events(types=ANNOUNCED_TYPES, limit=REBUILT_MAX)):
-            self._translated(event)
+            self._build_and_cache_announcements(event)
             await asyncio.sleep(0)
 
-    def _translated(self, event: LogEvent) -> Mapping[str, str]:
+    def _build_and_cache_announcements(self, event: LogEvent) -> Mapping[str, str]:
         """Return an event's announcements by chat group in the default language, and cache their translations."""
-        by_language = {language: self._messages(event, texts_of(language)) for language in LANGUAGES}
+        by_language = {
+            language: self._announcements_by_group(event, get_translations(language)) for language in LANGUAGES
+        }
         for group in by_language[LANGUAGES[0]]:
             for lines in zip(*(messages[group].split("\n") for messages in by_language.values()), strict=True):
-                self._cache_line(dict(zip(LANGUAGES, lines, strict=True)))
+                self._cache_translated_line(dict(zip(LANGUAGES, lines, strict=True)))
         return by_language[LANGUAGES[0]]
 
-    def _cache_line(self, line: Mapping[str, str]) -> None:
-        self._translations[line[LANGUAGES[0]]] = line
-        if len(self._translations) > TRANSLATED_MAX:
-            self._translations.popitem(last=False)
+    def _cache_translated_line(self, line: Mapping[str, str]) -> None:
+        self._translation_cache[line[LANGUAGES[0]]] = line
+        if len(self._translation_cache) > TRANSLATED_MAX:
+            self._translation_cache.popitem(last=False)
 
-    async def _send(self, group: str, text: str, sender: User, operator: RpcClient) -> None:
+    async def _post_with_retries(self, group: str, text: str, sender: User, operator: RpcClient) -> None:
         unconfirmed: NumberedMessage | None = None
         while True:
             try:
@@ -165,19 +169,19 @@ class RoomAnnouncer:
             except DeliveryUnknown as error:
                 unconfirmed = error.message
             except RequestFailed as error:
-                if not error.may_pass:
+                if not error.is_transient:
                     logger().warning("room change not announced", group=group, code=error.code, reason=error.reason)
                     return
             await asyncio.sleep(AGAIN_S)
 
-    def _messages(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
+    def _announcements_by_group(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return the announcement of an event for each affected group."""
         if event.type == "TermClosed":
             return {NOTICES: translate("chat.told.TermClosed", term=event.body["term"])}
         if event.type == "Corrected":
-            return self._corrections(event, translate)
+            return self._correction_announcements(event, translate)
         assert event.request is not None, "the remaining event types must refer to a request"
-        lifecycle = self._follower.requests.story(event.request)
+        lifecycle = self._follower.requests.lifecycle_of(event.request)
         assert lifecycle is not None, "a request in the log must be in the read model"
         room_ids = (
             (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
@@ -185,59 +189,76 @@ class RoomAnnouncer:
             else lifecycle.rooms
         )
         schedule = schedule_of(self._follower.history, lifecycle.number, event.seq)
-        rooms, dated_times = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, translate)
-        key, day = event.type, release_day(event, self._follower.history, translate)
+        rooms, dated_times = (
+            self._format_room_names(lifecycle.term, room_ids),
+            booked_times_in_words(schedule.when, translate),
+        )
+        key, day = event.type, release_start_day(event, self._follower.history, translate)
         if day:
             key = "released_from"
         elif is_unsatisfiable(event, self._follower.history):
             key = "unsatisfiable"
-        line = translate(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=dated_times, day=day)
-        reason = reason_in_words(lifecycle.ended, translate) if event.type == "Released" and lifecycle.ended else ""
-        return {lifecycle.program: self._message(lifecycle.term, [line], reason, translate)}
+        line = translate(
+            f"chat.told.{key}", program=_section_name_with_title(lifecycle), rooms=rooms, when=dated_times, day=day
+        )
+        reason = (
+            release_reason_in_words(lifecycle.ended, translate) if event.type == "Released" and lifecycle.ended else ""
+        )
+        return {lifecycle.program: self._compose_announcement(lifecycle.term, [line], reason, translate)}
 
-    def _corrections(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
+    def _correction_announcements(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""
         term, reason = event.body["term"], event.body["reason"]
         groups: defaultdict[str, defaultdict[tuple[str, str | None, str], list[str]]]
         groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room, dates)
         rescheduled = defaultdict[str, list[str]](list)
         for revision in revisions_at(self._follower.history, event.seq):
-            lifecycle = self._follower.requests.story(revision.request)
+            lifecycle = self._follower.requests.lifecycle_of(revision.request)
             assert lifecycle is not None, "a corrected allocation must have a request"
             for room, destination, dated_times in revision.moves:
                 groups[lifecycle.program][room, destination, dates_in_words(dated_times, translate)].append(
                     lifecycle.group
                 )
             if revision.before.times != revision.after.times:
-                rescheduled[lifecycle.program] += self._new_times(lifecycle, revision, translate)
+                rescheduled[lifecycle.program] += self._describe_new_times(lifecycle, revision, translate)
         messages = {}
         for program in dict.fromkeys((*groups, *rescheduled)):
             changes = rescheduled[program] + [
-                self._move(term, _section_names(program, sections), *move, translate)
+                self._describe_move(term, _section_names(program, sections), *move, translate)
                 for move, sections in groups[program].items()
             ]
             lines = changes[:CHANGES_MAX]
             if omitted_count := len(changes) - len(lines):
                 lines.append(translate("reason.more", count=omitted_count))
-            messages[program] = self._message(term, lines, reason, translate)
+            messages[program] = self._compose_announcement(term, lines, reason, translate)
         return messages
 
-    def _move(
+    def _describe_move(
         self, term: str, sections: str, room: str, destination: str | None, dates: str, translate: Translations
     ) -> str:
         key = "given_back" if destination is None else "moved" if room else "placed"
-        old, new = self._room_names(term, [room]), self._room_names(term, [destination] if destination else [])
+        old, new = (
+            self._format_room_names(term, [room]),
+            self._format_room_names(term, [destination] if destination else []),
+        )
         line = translate(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
-    def _new_times(self, lifecycle: RequestLifecycle, revision: Revision, translate: Translations) -> Iterator[str]:
+    def _describe_new_times(
+        self, lifecycle: RequestLifecycle, revision: Revision, translate: Translations
+    ) -> Iterator[str]:
         """Yield a section's new weekly times or, if only some dates changed, its cancelled and added meetings."""
-        section, schedule, term = _titled_name(lifecycle), revision.result, lifecycle.term
+        section, schedule, term = _section_name_with_title(lifecycle), revision.result, lifecycle.term
         before, after = revision.before, revision.after
         if schedule.when.calendar is None or not (before.hours and after.hours and (before.schedule or after.schedule)):
-            rooms = self._room_names(term, [room for room, _ in schedule.placements]) or translate("placements.no_room")
+            rooms = self._format_room_names(term, [room for room, _ in schedule.placements]) or translate(
+                "placements.no_room"
+            )
             yield translate(
-                "chat.told.rescheduled", program=section, rooms=rooms, when=booked_in_words(schedule.when, translate)
+                "chat.told.rescheduled",
+                program=section,
+                rooms=rooms,
+                when=booked_times_in_words(schedule.when, translate),
             )
             return
         history = self._follower.history
@@ -247,23 +268,25 @@ class RoomAnnouncer:
         for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
             rooms_by_times = defaultdict[str, list[str]](list)
             for room, dated_times in meetings:
-                rooms_by_times[summary_of(dated_times, translate)] += [room] if room else []
+                rooms_by_times[summarize_meetings(dated_times, translate)] += [room] if room else []
             for times, room_ids in rooms_by_times.items():
-                rooms = self._room_names(term, room_ids) or translate("placements.no_room")
+                rooms = self._format_room_names(term, room_ids) or translate("placements.no_room")
                 yield translate(f"chat.told.{key}", program=section, rooms=rooms, when=times)
 
-    def _message(self, term: str, lines: Sequence[str], reason: str, translate: Translations) -> str:
+    def _compose_announcement(self, term: str, lines: Sequence[str], reason: str, translate: Translations) -> str:
         """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
         header = [] if term == self._map_builder.default_term else [translate("chat.told.term", term=term)]
         footer = [translate("chat.told.reason", reason=translated_reason(reason, translate))] if reason else []
         return "\n".join([*header, *lines, *footer])
 
-    def _room_names(self, term: str, ids: Collection[str]) -> str:
+    def _format_room_names(self, term: str, ids: Collection[str]) -> str:
         """Format rooms for students, including their buildings."""
-        return rooms_named([room for room in self._follower.history.terms[term].catalog.rooms if room.id in ids])
+        return format_rooms_with_building(
+            [room for room in self._follower.history.terms[term].catalog.rooms if room.id in ids]
+        )
 
 
-def _titled_name(lifecycle: RequestLifecycle) -> str:
+def _section_name_with_title(lifecycle: RequestLifecycle) -> str:
     """Return a section's name with its title. Anyone can join a group, so no other detail is announced."""
     name, title = _section_names(lifecycle.program, [lifecycle.group]), (lifecycle.fit or ANY).title
     return f"{name} ({title})" if title else name

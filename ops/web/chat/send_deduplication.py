@@ -22,20 +22,20 @@ class SendDeduplicator:
     """Remember the recent send attempts of all pages."""
 
     def __init__(self) -> None:
-        self._attempts: OrderedDict[Name, asyncio.Task[int]] = OrderedDict()
+        self._send_tasks_by_id: OrderedDict[Name, asyncio.Task[int]] = OrderedDict()
 
     async def send(self, writer: User | Advertiser, name: Name, group: str, text: str) -> int:
         """Send a message at most once per message id (`name`), and return how many connected clients received it.
 
         Raises DeliveryUnknown or Failed.
         """
-        attempt = self._attempts.get(name)
+        attempt = self._send_tasks_by_id.get(name)
         if attempt is None or (attempt.done() and attempt.exception() is not None):
             error = attempt and attempt.exception()
             sending = (
                 writer.send_again(error.message) if isinstance(error, DeliveryUnknown) else writer.send(group, text)
             )
-            attempt = self._attempts[name] = asyncio.create_task(sending)
-            if len(self._attempts) > REMEMBERED_MAX:
-                self._attempts.popitem(last=False)
+            attempt = self._send_tasks_by_id[name] = asyncio.create_task(sending)
+            if len(self._send_tasks_by_id) > REMEMBERED_MAX:
+                self._send_tasks_by_id.popitem(last=False)
         return await asyncio.shield(attempt)

@@ -24,8 +24,8 @@ from nodes.chat.rpc_client import RequestFailed, Sockets
 from nodes.chat.wire import NO_QUORUM, NOT_ACTIVE, NOT_KNOWN, UNREACHABLE
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, ChatLocation
-from ops.chat.censor_notes import notes_of, take_note
-from ops.text.translations import Translations, clock, moment
+from ops.chat.censor_notes import read_censor_notes, save_censor_note
+from ops.text.translations import Translations, format_date_and_time, format_time_of_day
 from ops.web.chat.message_history import MessageHistoryReader
 from ops.web.chat.program_schedule import ProgramSchedule, ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
@@ -76,23 +76,23 @@ class WebSocketSession:
         """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
         self._message_reader = message_reader
         self._websocket, self._principal, self._chat_state, self._translate = websocket, principal, shared, translate
-        self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
-        self._in_flight: set[asyncio.Task[None]] = set()
-        self._group = ""
+        self._outgoing_frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
+        self._request_tasks: set[asyncio.Task[None]] = set()
+        self._displayed_group = ""
         """The group currently shown on the page."""
 
-        self._own_groups: Collection[str] = ()
+        self._readable_groups: Collection[str] = ()
         """The groups whose messages this user may read."""
 
-        self._rooms: ProgramSchedule | None = None
-        self._person: User | Censor | Advertiser
+        self._displayed_schedule: ProgramSchedule | None = None
+        self._chat_client: User | Censor | Advertiser
         config = shared.place.config
         if principal.kind == USER:
-            self._person = User(config, principal.name, sockets, self._on_event)
+            self._chat_client = User(config, principal.name, sockets, self._on_event)
         elif principal.kind == CENSOR:
-            self._person = Censor(config, principal.name, sockets, self._on_event)
+            self._chat_client = Censor(config, principal.name, sockets, self._on_event)
         else:
-            self._person = Advertiser(config, principal.name, sockets)
+            self._chat_client = Advertiser(config, principal.name, sockets)
 
     async def run(self, is_session_valid: Callable[[], bool]) -> None:
         """Serve the page until it closes, or until `is_session_valid` returns False because the session has ended."""
@@ -101,59 +101,59 @@ class WebSocketSession:
         try:
             while (message := await self._websocket.receive())["type"] == "websocket.receive":
                 self._on_text(message.get("text") or "")
-            if message.get("code") in LOST and isinstance(self._person, User):
+            if message.get("code") in LOST and isinstance(self._chat_client, User):
                 with suppress(RequestFailed):
-                    await self._person.logout()
+                    await self._chat_client.logout()
         finally:
             sender.cancel()
-            sending = [task for task in self._in_flight if task.get_name() == SEND]
-            for task in self._in_flight.difference(sending):
+            sending = [task for task in self._request_tasks if task.get_name() == SEND]
+            for task in self._request_tasks.difference(sending):
                 task.cancel()
             await asyncio.gather(*sending)
-            await self._person.close()
+            await self._chat_client.close()
 
     # -- to the page
 
     async def _send_frames(self, is_session_valid: Callable[[], bool]) -> None:
         with suppress(WebSocketDisconnect):
             while is_session_valid():
-                self._show_rooms()
+                self._send_schedule_if_changed()
                 with suppress(TimeoutError):
                     async with asyncio.timeout(LOOK_S):
-                        frame = await self._frames.get()
+                        frame = await self._outgoing_frames.get()
                     if frame is None:
                         await self._websocket.close()
                         return
-                    for outgoing in await self._missed_by_group(frame) if frame["tipo"] == "MISSED" else [frame]:
+                    for outgoing in await self._missed_message_frames(frame) if frame["tipo"] == "MISSED" else [frame]:
                         await self._websocket.send_json(outgoing)
             await self._websocket.close(OVER)
 
-    def _push(self, frame: Frame | None) -> None:
-        if self._frames.full():
-            self._frames.get_nowait()
+    def _queue_frame(self, frame: Frame | None) -> None:
+        if self._outgoing_frames.full():
+            self._outgoing_frames.get_nowait()
             frame = None
-        self._frames.put_nowait(frame)
+        self._outgoing_frames.put_nowait(frame)
 
     def _on_event(self, event: ChatEvent) -> None:
         kind, fields = event
         if "text" in fields:
-            fields = self._for_display(fields)
+            fields = self._localize_message(fields)
         elif kind == "GROUPS":
-            self._own_groups = self._sort_groups(fields["shown"])
-            fields = {**fields, "own": self._own_groups}
+            self._readable_groups = self._sort_groups(fields["shown"])
+            fields = {**fields, "own": self._readable_groups}
         elif kind == "MISSED" and "numbers" not in fields:
-            self._push(None)  # this process dropped events; make the page reconnect to catch up
+            self._queue_frame(None)  # this process dropped events; make the page reconnect to catch up
             return
-        self._push({**fields, "tipo": kind})
+        self._queue_frame({**fields, "tipo": kind})
 
-    def _for_display(self, fields: Frame) -> Frame:
+    def _localize_message(self, fields: Frame) -> Frame:
         """Add a message's display time, and translate it if it is an announcement."""
         text = fields["text"]
         if fields["author"] == ANNOUNCER:
-            text = self._chat_state.announcer.in_language(text, self._translate.language)
-        return {**fields, "text": text, "clock": moment(fields["at_us"])[:-3]}
+            text = self._chat_state.announcer.translate_announcement(text, self._translate.language)
+        return {**fields, "text": text, "clock": format_date_and_time(fields["at_us"])[:-3]}
 
-    async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
+    async def _missed_message_frames(self, frame: Frame) -> Sequence[Frame]:
         """Return one WebSocket frame per group with the messages that the user missed, and how many others wrote.
 
         Later frames wait for these, so that if the page closes first, the same messages are reported again.
@@ -167,54 +167,54 @@ class WebSocketSession:
                 "tipo": "MISSED",
                 "group": group,
                 "count": len(missed) - sum(record.author == str(self._principal) for record in records),
-                "messages": [self._message_of(record) for record in records],
+                "messages": [self._message_frame(record) for record in records],
             }
             for (group, missed), records in zip(numbers.items(), records_by_group, strict=True)
         ]
 
-    async def _history(self, group: str) -> Sequence[Frame]:
+    async def _read_recent_messages(self, group: str) -> Sequence[Frame]:
         """Return a group's recent messages, or only the person's own if they may not read the group.
 
         Raises RequestFailed.
         """
-        is_reader = isinstance(self._person, Censor) or group in self._own_groups
-        records = await self._message_reader.latest(group)
-        return [self._message_of(record) for record in records if is_reader or record.author == str(self._principal)]
+        is_reader = isinstance(self._chat_client, Censor) or group in self._readable_groups
+        records = await self._message_reader.read_latest(group)
+        return [self._message_frame(record) for record in records if is_reader or record.author == str(self._principal)]
 
-    def _message_of(self, record: MessageRecord) -> Frame:
+    def _message_frame(self, record: MessageRecord) -> Frame:
         kind, _, author = record.author.partition(":")
         fields = {"group": record.group, "number": record.number, "author": author, "text": record.text}
         tipo = "ADVERT" if kind == ADVERTISER else "MESSAGE"
-        return {**self._for_display({**fields, "at_us": record.sent_us}), "tipo": tipo}
+        return {**self._localize_message({**fields, "at_us": record.sent_us}), "tipo": tipo}
 
     def _sort_groups(self, groups: Iterable[str]) -> Sequence[str]:
         """Sort groups by name, with programs first, because most people come to look up their program's rooms."""
         return sorted(groups, key=lambda group: (not self._chat_state.rooms.is_program(group), fold_for_search(group)))
 
-    def _show_rooms(self) -> None:
+    def _send_schedule_if_changed(self) -> None:
         """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""
-        rooms = self._chat_state.rooms.of(self._group, self._translate)
-        if rooms is not None and rooms != self._rooms:
-            self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})
-        self._rooms = rooms
+        rooms = self._chat_state.rooms.get_schedule(self._displayed_group, self._translate)
+        if rooms is not None and rooms != self._displayed_schedule:
+            self._queue_frame({"tipo": "ROOMS", "group": self._displayed_group, **rooms._asdict()})
+        self._displayed_schedule = rooms
 
-    async def _enter(self, displayed: Any) -> Mapping[str, Any]:
+    async def _log_in(self, displayed: Any) -> Mapping[str, Any]:
         """Log in, retrying until the chat responds. Return the person's own groups and all groups.
 
         `displayed` identifies the messages that the page already has, as in `User.login`. Raises RequestFailed.
         """
         while True:
             try:
-                all_groups = await self._person.groups()
-                own_groups = await self._person.login(displayed) if isinstance(self._person, User) else []
+                all_groups = await self._chat_client.groups()
+                own_groups = await self._chat_client.login(displayed) if isinstance(self._chat_client, User) else []
             except RequestFailed as error:
-                if not error.may_pass:
+                if not error.is_transient:
                     raise
-                self._push({"tipo": "AWAY"})
+                self._queue_frame({"tipo": "AWAY"})
                 await asyncio.sleep(LOOK_S)
             else:
-                self._own_groups = self._sort_groups(own_groups)
-                return {"own": self._own_groups, "every": all_groups}
+                self._readable_groups = self._sort_groups(own_groups)
+                return {"own": self._readable_groups, "every": all_groups}
 
     # -- from the page
 
@@ -223,29 +223,33 @@ class WebSocketSession:
             fields = json.loads(text)
         except ValueError:
             return
-        if isinstance(fields, dict) and len(self._in_flight) < UNDER_WAY_MAX:
-            task = asyncio.create_task(self._handle(fields), name=str(fields.get("do")))
-            self._in_flight.add(task)
-            task.add_done_callback(self._in_flight.discard)
+        if isinstance(fields, dict) and len(self._request_tasks) < UNDER_WAY_MAX:
+            task = asyncio.create_task(self._handle_request(fields), name=str(fields.get("do")))
+            self._request_tasks.add(task)
+            task.add_done_callback(self._request_tasks.discard)
 
-    async def _handle(self, fields: Mapping[str, Any]) -> None:
+    async def _handle_request(self, fields: Mapping[str, Any]) -> None:
         """Handle a request from the page and push the result with the request's id."""
         try:
-            frame = {"tipo": "DONE", "clock": clock(time.time_ns() // 1_000)[:5], **await self._execute(fields)}
+            frame = {
+                "tipo": "DONE",
+                "clock": format_time_of_day(time.time_ns() // 1_000)[:5],
+                **await self._execute_request(fields),
+            }
         except RequestFailed as error:
             frame = {"tipo": "NOT_KNOWN" if error.code == NOT_KNOWN else "FAILED", "why": self._error_text(error)}
-        self._push({**frame, "id": fields.get("id")})
+        self._queue_frame({**frame, "id": fields.get("id")})
 
-    async def _execute(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
+    async def _execute_request(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Execute a request from the page and return the fields of its reply. Raises RequestFailed."""
         group, text, displayed = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
-        match self._person, fields.get("do"):
+        match self._chat_client, fields.get("do"):
             case _, "enter":
-                return await self._enter(displayed)
+                return await self._log_in(displayed)
             case _, "show":
-                self._group, self._rooms = group, None
-                self._show_rooms()
-                return {"messages": await self._history(group)} if fields.get("earlier") else {}
+                self._displayed_group, self._displayed_schedule = group, None
+                self._send_schedule_if_changed()
+                return {"messages": await self._read_recent_messages(group)} if fields.get("earlier") else {}
             case (User() | Advertiser()) as writer, "send":
                 name = str(self._principal), str(fields.get("name"))
                 screens = await self._chat_state.sendings.send(writer, name, group, text)
@@ -258,8 +262,10 @@ class WebSocketSession:
                 await user.logout()
             case Censor() as censor, "follow":
                 await censor.follow(group, displayed)
-                notes = notes_of(self._chat_state.place.directory, self._principal.name, group)
-                return {"notes": [{**note, "clock": moment(_timestamp_us(note["time"]))} for note in notes]}
+                notes = read_censor_notes(self._chat_state.place.directory, self._principal.name, group)
+                return {
+                    "notes": [{**note, "clock": format_date_and_time(_timestamp_us(note["time"]))} for note in notes]
+                }
             case Censor() as censor, "leave":
                 await censor.stop()
             case Censor(), "note":
@@ -269,7 +275,7 @@ class WebSocketSession:
                     "author": fields.get("author"),
                     "text": text,
                 }
-                take_note(
+                save_censor_note(
                     self._chat_state.place.directory, self._principal.name, message_fields, str(fields.get("note", ""))
                 )
         return {}

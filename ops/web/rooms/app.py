@@ -13,13 +13,13 @@ from ops.web import live_updates
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.import_archive import FileStore
 from ops.web.rooms.actions.imports import ImportJob
-from ops.web.rooms.actions.permissions import may_request, oversees_all
+from ops.web.rooms.actions.permissions import is_operator_or_auditor, may_request_rooms
 from ops.web.rooms.actions.unconfirmed_corrections import CorrectionPreviews
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.cluster_status import ClusterStatusCache
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
-from ops.web.rooms.live.overviews import announce_hours
+from ops.web.rooms.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import (
     access,
     booking,
@@ -49,11 +49,11 @@ from ops.web.rooms.pages import (
     week,
 )
 from ops.web.rooms.views.links import BOOKING_PATH
-from ops.web.rooms.views.room_map import RoomMapBuilder, publish
+from ops.web.rooms.views.room_map import RoomMapBuilder, publish_history_update
 from ops.web.server import NavigationEntry, WebApp
 
 
-def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
+def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the rooms pages for the cluster in `directory`. They follow its logs for as long as they are served."""
     map_builder, verifier, commands = (
         RoomMapBuilder(follower, config),
@@ -64,10 +64,10 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
     previews = CorrectionPreviews(config, follower)
 
     @asynccontextmanager
-    async def running(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
-        await follower.start(lambda change: publish(pages, map_builder, change))
+    async def lifespan(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
+        await follower.start(lambda change: publish_history_update(pages, map_builder, change))
         verifier.start(lambda: pages.publish({"about": "proof/"}))
-        hours = asyncio.create_task(announce_hours(pages))
+        hours = asyncio.create_task(publish_hourly_ticks(pages))
         yield
         hours.cancel()
         await verifier.stop()
@@ -77,45 +77,45 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
-            *today.routes(config, follower, map_builder),
-            *rooms.routes(config, follower, map_builder),
-            *week.routes(config, follower, map_builder),
-            *calendars.routes(follower, map_builder),
-            *utilization.routes(follower, map_builder),
-            *requests.routes(follower, map_builder),
-            *new_request.routes(config, follower, map_builder, commands),
-            *booking.routes(config, follower, map_builder, commands),
-            *request_page.routes(follower),
-            *offers.routes(follower, commands),
-            *meeting_changes.routes(follower, map_builder, previews),
-            *imports.routes(config, directory, follower, map_builder, uploads),
-            *edit_booking.routes(follower, previews),
-            *corrections.routes(follower, map_builder, commands, previews),
-            *correction_preview.routes(follower, previews, commands),
-            *request_actions.routes(follower, commands),
-            *dismissal.routes(follower, commands),
-            *import_undo.routes(config, follower, commands),
-            *term_dates.routes(follower, map_builder, commands),
-            *terms.routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
-            *file_downloads.routes(config, follower, FileStore(directory)),
-            *example_files.routes(config),
-            *log.routes(follower, map_builder, verifier),
-            *access.routes(config, follower.history),
-            *(public_timetable.routes(follower, map_builder) if config.web.public_timetable else ()),
-            *system_status.routes(follower, ClusterStatusCache(config)),
+            *today.build_routes(config, follower, map_builder),
+            *rooms.build_routes(config, follower, map_builder),
+            *week.build_routes(config, follower, map_builder),
+            *calendars.build_routes(follower, map_builder),
+            *utilization.build_routes(follower, map_builder),
+            *requests.build_routes(follower, map_builder),
+            *new_request.build_routes(config, follower, map_builder, commands),
+            *booking.build_routes(config, follower, map_builder, commands),
+            *request_page.build_routes(follower),
+            *offers.build_routes(follower, commands),
+            *meeting_changes.build_routes(follower, map_builder, previews),
+            *imports.build_routes(config, directory, follower, map_builder, uploads),
+            *edit_booking.build_routes(follower, previews),
+            *corrections.build_routes(follower, map_builder, commands, previews),
+            *correction_preview.build_routes(follower, previews, commands),
+            *request_actions.build_routes(follower, commands),
+            *dismissal.build_routes(follower, commands),
+            *import_undo.build_routes(config, follower, commands),
+            *term_dates.build_routes(follower, map_builder, commands),
+            *terms.build_routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
+            *file_downloads.build_routes(config, follower, FileStore(directory)),
+            *example_files.build_routes(config),
+            *log.build_routes(follower, map_builder, verifier),
+            *access.build_routes(config, follower.history),
+            *(public_timetable.build_routes(follower, map_builder) if config.web.public_timetable else ()),
+            *system_status.build_routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
             NavigationEntry(today.PATH, "today.title"),
             NavigationEntry("/aulas", "rooms.title"),
             NavigationEntry("/solicitudes", "request.title"),
-            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request),
-            NavigationEntry(imports.PATH, "layout.import", is_for=may_request),
-            NavigationEntry("/periodos", "terms.title", is_for=oversees_all),
+            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request_rooms),
+            NavigationEntry(imports.PATH, "layout.import", is_for=may_request_rooms),
+            NavigationEntry("/periodos", "terms.title", is_for=is_operator_or_auditor),
             NavigationEntry("/registro", "log.title"),
-            NavigationEntry("/sistema", "system.title", is_for=oversees_all),
+            NavigationEntry("/sistema", "system.title", is_for=is_operator_or_auditor),
         ],
-        running=running,
-        freshness=lambda: _freshness(follower),
+        running=lifespan,
+        freshness=lambda: _follower_freshness(follower),
         read_seq=lambda: follower.history.seq,
         search="/aulas",
         own_people=FEED_PATH,
@@ -123,7 +123,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
     )
 
 
-def _freshness(follower: LogFollower) -> live_updates.Freshness:
+def _follower_freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the log follower's status to the staleness indicator that all pages show."""
     status = follower.freshness()
     warnings = () if status.differ_at_seq is None else ("follower.differ",)

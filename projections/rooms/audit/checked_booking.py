@@ -44,7 +44,7 @@ class CheckedBooking:
                 return seats
         return self.request.seats
 
-    def touched_by(self, scope: int) -> int:
+    def meetings_overlapping(self, scope: int) -> int:
         """Return the whole meetings that overlap `scope`, or `scope` itself for a request without meetings."""
         meetings = [((1 << end) - (1 << start), weeks) for (start, end), weeks in self._weeks_by_meeting().items()]
         if not meetings:

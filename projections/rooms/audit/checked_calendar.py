@@ -65,24 +65,24 @@ class CheckedCalendar:
 
     def meeting(self, day: date, start: int, end: int) -> int:
         """Return the times of a meeting on a day of the term, given in minutes since midnight."""
-        return (1 << end // SLOT_MINUTES) - (1 << start // SLOT_MINUTES) << self._midnight(day)
+        return (1 << end // SLOT_MINUTES) - (1 << start // SLOT_MINUTES) << self._first_slot_of(day)
 
-    def on_day(self, times: int, day: date) -> int:
+    def slots_on_day(self, times: int, day: date) -> int:
         """Return the slots that `times` has on a day of the term, counted from midnight."""
-        return times >> self._midnight(day) & _WHOLE_DAY
+        return times >> self._first_slot_of(day) & _WHOLE_DAY
 
     def begins_on(self, times: int, day: date) -> bool:
         """Return whether `times` is everything from some time of this day on."""
-        slots = self.on_day(times, day)
+        slots = self.slots_on_day(times, day)
         earlier_slots = (slots & -slots) - 1
-        return bool(slots) and times == self.days(day) & ~(earlier_slots << self._midnight(day))
+        return bool(slots) and times == self.days(day) & ~(earlier_slots << self._first_slot_of(day))
 
     def dates(self, times: int = EVERYTHING) -> Iterator[date]:
         """Yield the days of the term on which `times` has a slot."""
         days = map(date.fromordinal, range(self.first.toordinal(), self.last.toordinal() + 1))
-        return (day for day in days if self.on_day(times, day))
+        return (day for day in days if self.slots_on_day(times, day))
 
-    def _midnight(self, day: date) -> int:
+    def _first_slot_of(self, day: date) -> int:
         return (day - self.week_one).days // 7 * WEEK + day.weekday() * DAY
 
 

@@ -32,14 +32,14 @@ class CheckedDirectory:
     """Reports violations of the rules activation, grant, import, program, actor and reference."""
 
     def __init__(self, report: Callable[[str, str], None]) -> None:
-        self._report = report
+        self._report_violation = report
         self._is_active = False
         self._grants: dict[str, _CheckedGrant] = {}
         self._revoked_ids: set[str] = set()
         self._revoked_keys: set[tuple[str, str]] = set()
         self._faculty_ids: set[int] = set()
-        self._imports: dict[tuple[str, int], str] = {}
-        self._superseded_ids: set[str] = set()
+        self._latest_imports: dict[tuple[str, int], str] = {}
+        self._superseded_import_ids: set[str] = set()
         self._program_ids: set[tuple[int, int]] = set()
         self._program_names: set[tuple[int, str]] = set()
         self._aliases: set[tuple[int, int]] = set()
@@ -51,29 +51,31 @@ class CheckedDirectory:
         if not self._is_active and entry.type != "DirectoryActivated":
             is_new_correction = entry.type == "Corrected" and entry.version > 3
             if is_directory_event or attribution or is_new_correction or entry.type == "Reinstated":
-                self._report("activation", f"{entry.type} version {entry.version} precedes the activation")
+                self._report_violation("activation", f"{entry.type} version {entry.version} precedes the activation")
         if attribution is not None:
             self._check_attribution(entry, record, attribution, now_us)
         if is_directory_event:
             if not _may_change_directory(entry.actor, record):
-                self._report("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
+                self._report_violation("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
             self._apply(record, now_us)
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
 
     def _check_attribution(self, entry: LogEntry, record: events.Record, attribution: Attribution, now_us: int) -> None:
-        if attribution.import_id in self._superseded_ids and entry.type != "Rejected":
-            self._report("import", f"{entry.type} belongs to the superseded import {attribution.import_id}")
+        if attribution.import_id in self._superseded_import_ids and entry.type != "Rejected":
+            self._report_violation("import", f"{entry.type} belongs to the superseded import {attribution.import_id}")
         if not attribution.grant_id:
             return
         grant = self._grants.get(attribution.grant_id)
         subject = f"{entry.type} was caused by grant {attribution.grant_id}"
         if grant is None or grant.has_expired(now_us) or (grant.kind == LINK and not grant.is_used):
-            self._report("grant", f"{subject}, which is unknown, unused, expired or revoked")
+            self._report_violation("grant", f"{subject}, which is unknown, unused, expired or revoked")
         elif (attribution.name, attribution.via) != (grant.name, grant.kind):
-            self._report("grant", f"{subject}, which is the {grant.kind} of {grant.name}, not of {attribution.name}")
+            self._report_violation(
+                "grant", f"{subject}, which is the {grant.kind} of {grant.name}, not of {attribution.name}"
+            )
         elif not self._is_within_scope(attribution.grant_id, entry, record):
-            self._report("grant", f"{subject}, whose scope does not allow it")
+            self._report_violation("grant", f"{subject}, whose scope does not allow it")
 
     def _is_within_scope(self, grant_id: str, entry: LogEntry, record: events.Record) -> bool:
         principals = {principal for principal, _ in self._grants[grant_id].keys}
@@ -92,14 +94,16 @@ class CheckedDirectory:
         match record:
             case directory.DirectoryActivated():
                 if self._is_active:
-                    self._report("activation", "the directory is activated twice")
+                    self._report_violation("activation", "the directory is activated twice")
                 self._is_active = True
             case directory.GrantCreated():
-                self._create(Grant(*record.grant), now_us)
+                self._create_grant(Grant(*record.grant), now_us)
             case directory.LinkRedeemed():
                 link = self._grants.get(record.grant_id)
                 if link is None or link.kind != LINK or link.has_expired(now_us) or link.has_session:
-                    self._report("grant", f"link {record.grant_id} is redeemed but is unknown, used or no longer valid")
+                    self._report_violation(
+                        "grant", f"link {record.grant_id} is redeemed but is unknown, used or no longer valid"
+                    )
                 else:
                     link.is_used, link.has_session, link.expires_us = True, True, record.expires_us
             case directory.GrantsRevoked():
@@ -111,22 +115,22 @@ class CheckedDirectory:
             case directory.FacultiesAdded():
                 for faculty_id, _ in record.faculties:
                     if faculty_id in self._faculty_ids:
-                        self._report("reference", f"faculty {faculty_id} is added twice")
+                        self._report_violation("reference", f"faculty {faculty_id} is added twice")
                     self._faculty_ids.add(faculty_id)
             case directory.ImportStarted():
                 self._start_import(record)
             case directory.ProgramAliased():
                 alias = record.faculty_id, record.alias
                 if alias in self._aliases or (record.faculty_id, record.program_id) not in self._program_ids:
-                    self._report("program", f"the alias {record.alias} is repeated or refers to no program")
+                    self._report_violation("program", f"the alias {record.alias} is repeated or refers to no program")
                 self._aliases.add(alias)
 
-    def _create(self, grant: Grant, now_us: int) -> None:
+    def _create_grant(self, grant: Grant, now_us: int) -> None:
         earlier = self._grants.get(grant.id)
         if grant.id in self._revoked_ids or (earlier is not None and not earlier.has_expired(now_us)):
-            self._report("grant", f"grant {grant.id} is created although it exists or was revoked")
+            self._report_violation("grant", f"grant {grant.id} is created although it exists or was revoked")
         if not self._revoked_keys.isdisjoint(grant.scope):
-            self._report("grant", f"grant {grant.id} is created with a revoked key")
+            self._report_violation("grant", f"grant {grant.id} is created with a revoked key")
         self._grants[grant.id] = _CheckedGrant(
             kind=grant.kind,
             name=grant.name,
@@ -144,19 +148,21 @@ class CheckedDirectory:
             grant.keys.discard(key)
 
     def _start_import(self, record: directory.ImportStarted) -> None:
-        if record.import_id in self._superseded_ids:
-            self._report("import", f"the superseded import {record.import_id} starts again")
+        if record.import_id in self._superseded_import_ids:
+            self._report_violation("import", f"the superseded import {record.import_id} starts again")
         scopes = [(record.term, faculty_id) for faculty_id in record.faculty_ids]
-        earlier_ids = {self._imports[scope] for scope in scopes if scope in self._imports}
-        self._superseded_ids |= earlier_ids - {record.import_id}
-        self._imports.update(dict.fromkeys(scopes, record.import_id))
+        earlier_ids = {self._latest_imports[scope] for scope in scopes if scope in self._latest_imports}
+        self._superseded_import_ids |= earlier_ids - {record.import_id}
+        self._latest_imports.update(dict.fromkeys(scopes, record.import_id))
 
     def _register_program(self, record: events.ProgramRegistered) -> None:
         program, name = (record.faculty_id, record.program_id), (record.faculty_id, record.program)
         if program in self._program_ids:
             return  # the program only uses another name from now on
         if self._is_active and (name in self._program_names or program in self._aliases):
-            self._report("program", f"{record.program} of faculty {record.faculty_id} gets a second id, or an alias's")
+            self._report_violation(
+                "program", f"{record.program} of faculty {record.faculty_id} gets a second id, or an alias's"
+            )
         self._program_ids.add(program)
         self._program_names.add(name)
 

@@ -20,18 +20,18 @@ from projections.rooms import events
 from projections.rooms.audit import date_rules
 from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
-from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
+from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, expected_log_facts, format_transaction
 from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
 from projections.rooms.audit.client_observations import ObservedResult as ObservedResult
 from projections.rooms.audit.client_observations import ObservedTermChange as ObservedTermChange
 from projections.rooms.audit.client_observations import ObservedTermClose as ObservedTermClose
 from projections.rooms.audit.client_observations import Seen as Seen
 from projections.rooms.audit.client_observations import Transaction as Transaction
-from projections.rooms.audit.client_observations import sentence_of as sentence_of
+from projections.rooms.audit.client_observations import describe_observation as describe_observation
 from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy
 from projections.rooms.audit.term_collisions import collisions_between
 from projections.rooms.audit.term_filter import SKIPPED
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
@@ -51,7 +51,7 @@ _FACULTY_EVENTS = frozenset({
 """Events whose actor must be the faculty that they name."""
 
 _DATE_KEEPING_VERSIONS = {"Reserved": 6, "Denied": 6, "Released": 2, "Corrected": 3}
-"""See `RoomsChecker._keeps_dates`."""
+"""See `RoomsChecker._has_dated_events`."""
 
 _REQUEST_START = events.Reserved._fields.index("seats")
 
@@ -108,14 +108,14 @@ class _Allocation:
         booking.rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), booking.times)
         return booking
 
-    def by_kind(self) -> tuple[tuple[str, ...], ...]:
+    def rooms_by_kind(self) -> tuple[tuple[str, ...], ...]:
         return self.classrooms, self.labs, self.mobile
 
     def rename(self, names: Mapping[str, str]) -> None:
         """Rename rooms, given a mapping from old to new names."""
-        self.classrooms, self.labs, self.mobile = (_renamed(rooms, names) for rooms in self.by_kind())
-        self.single_classrooms = list(_renamed(self.single_classrooms, names))
-        self.single_labs = list(_renamed(self.single_labs, names))
+        self.classrooms, self.labs, self.mobile = (_with_current_names(rooms, names) for rooms in self.rooms_by_kind())
+        self.single_classrooms = list(_with_current_names(self.single_classrooms, names))
+        self.single_labs = list(_with_current_names(self.single_labs, names))
 
 
 class _Allocations(dict[Transaction, _Allocation]):
@@ -221,14 +221,14 @@ def audit_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = (), *, acro
         if len(checker.violations) >= VIOLATIONS_MAX:
             return checker
     for observation in observations:
-        checker.check_seen(observation)
+        checker.check_observation(observation)
     return checker
 
 
 class RoomsChecker:
     """Check the allocation invariants of a log, batch by batch.
 
-    `receipts` holds the sequence numbers of the client-observed results that will be passed to `check_seen`.
+    `receipts` holds the sequence numbers of the client-observed results that will be passed to `check_observation`.
     """
 
     def __init__(self, receipts: Set[int] = frozenset()) -> None:
@@ -239,10 +239,10 @@ class RoomsChecker:
         self._terms: dict[int, _Term] = {}
         self._term_names: set[str] = set()
         self._term_by_transaction: dict[Transaction, _Term] = {}
-        self._directory = CheckedDirectory(self._report)
+        self._directory = CheckedDirectory(self._report_violation)
         self._receipts = receipts
-        self._opened_seq = 0
-        self._keeps_dates = False
+        self._term_opened_seq = 0
+        self._has_dated_events = False
         """Whether the log has `Reserved` or `Denied` 6, `Released` 2 or `Corrected` 3.
 
         Servers that let new term dates drop a booking halt at these events, so they wrote none of the later ones.
@@ -262,12 +262,16 @@ class RoomsChecker:
                 try:
                     self._apply(record, entry, batch)
                 except (KeyError, IndexError) as error:
-                    self._report("reference", f"{entry.type} refers to {error}, which no earlier event defines")
+                    self._report_violation(
+                        "reference", f"{entry.type} refers to {error}, which no earlier event defines"
+                    )
                 if len(self.violations) >= VIOLATIONS_MAX:
                     break
             elif entry.application == SKIPPED:
                 first_version = _DATE_KEEPING_VERSIONS.get(entry.type)
-                self._keeps_dates |= first_version is not None and entry.version % events.ATTRIBUTED >= first_version
+                self._has_dated_events |= (
+                    first_version is not None and entry.version % events.ATTRIBUTED >= first_version
+                )
             elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
                 self._extend_deadlines(entry.body[0])
         return self.violations[first_new:]
@@ -279,7 +283,7 @@ class RoomsChecker:
 
     def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
         if not self._is_authorized(entry, record):
-            self._report("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
+            self._report_violation("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
         if type(record) in _TRANSACTION_EVENTS:
             self._apply_transaction_event(record, entry, batch)
             return
@@ -291,21 +295,21 @@ class RoomsChecker:
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, record.term))
             case events.TermRelisted():
                 self._terms[record.number].reinstatable.clear()
-                self._relist(record)
+                self._replace_catalog(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
                 self._terms[record.number].reinstatable.clear()
-                self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._keeps_dates)
+                self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._has_dated_events)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
                 term = self._terms[record.number]
                 if entry.version > 2:
-                    self._keeps_dates = True
+                    self._has_dated_events = True
                     self._check_dismissals(term, record)
                 if entry.version == 1 and term.dated is None:
-                    self._correct(record)
+                    self._apply_correction(record)
                 else:
-                    self._correct_dated(term, record, is_operator=events.is_operator(entry.actor))
+                    self._apply_dated_correction(term, record, is_operator=events.is_operator(entry.actor))
                 self._remember_for_receipt(
                     batch, ReceiptMatchKey(SETTLED, term.name, self._changes_by_id(record)), term.names
                 )
@@ -314,7 +318,7 @@ class RoomsChecker:
 
     def _is_authorized(self, entry: LogEntry, record: events.Record) -> bool:
         if type(record) is events.TermDated and entry.actor == events.SYSTEM_ACTOR:
-            return self._opened_seq == self.seq - 1  # configured dates apply only when a term opens
+            return self._term_opened_seq == self.seq - 1  # configured dates apply only when a term opens
         if type(record) is events.Corrected and entry.version > 1 and not events.is_operator(entry.actor):
             term = self._terms[record.number]
             arrivals = [
@@ -333,16 +337,18 @@ class RoomsChecker:
     def _check_dismissals(self, term: _Term, correction: events.Corrected) -> None:
         for faculty_id, request_id in correction.dismissed:
             if (transaction := (faculty_id, transaction_id_of(request_id))) not in term.denied:
-                self._report("one-outcome", f"{name_of(transaction)} is dismissed but was not denied")
+                self._report_violation(
+                    "one-outcome", f"{format_transaction(transaction)} is dismissed but was not denied"
+                )
 
     def _dated_occupancy(self, term: _Term) -> DatedOccupancy:
         if term.dated is None:
-            term.dated = DatedOccupancy(term.rooms.parts, term.closed, self._report)
+            term.dated = DatedOccupancy(term.rooms.parts, term.closed, self._report_violation)
             for transaction, allocation in (*term.held.items(), *term.confirmed.items()):
                 term.dated.add(transaction, allocation.booking())
         return term.dated
 
-    def _correct_dated(self, term: _Term, correction: events.Corrected, *, is_operator: bool) -> None:
+    def _apply_dated_correction(self, term: _Term, correction: events.Corrected, *, is_operator: bool) -> None:
         occupancy = self._dated_occupancy(term)
         amended_transactions = (
             []
@@ -356,7 +362,9 @@ class RoomsChecker:
             booking = occupancy.bookings[transaction]
             for room, times in booking.rooms.items() if transaction in rooms_before else ():
                 if times & ~rooms_before[transaction].get(room, 0) and not _is_open_to(term, room, transaction[0]):
-                    self._report("actor", f"{name_of(transaction)} extends its use of the reserved room {room}")
+                    self._report_violation(
+                        "actor", f"{format_transaction(transaction)} extends its use of the reserved room {room}"
+                    )
             as_labs = sorted(booking.as_labs)
             allocation = _Allocation(
                 term.number,
@@ -371,12 +379,12 @@ class RoomsChecker:
     def _open_term(self, event: events.TermOpened) -> None:
         rooms = self._catalogs[event.catalog_id]
         if event.term in self._term_names:
-            self._report("one-outcome", f"term {event.term!r} is opened twice")
+            self._report_violation("one-outcome", f"term {event.term!r} is opened twice")
         self._term_names.add(event.term)
-        self._opened_seq = self.seq
+        self._term_opened_seq = self.seq
         self._terms[event.number] = _Term(event.term, event.number, rooms, set(rooms.kinds))
 
-    def _relist(self, event: events.TermRelisted) -> None:
+    def _replace_catalog(self, event: events.TermRelisted) -> None:
         term, rooms = self._terms[event.number], self._catalogs[event.catalog_id]
         old_catalog, term.rooms = term.rooms, rooms
         names = {old_catalog.order[position]: rooms.order[position] for position in event.renamed}
@@ -387,16 +395,18 @@ class RoomsChecker:
         changed_rooms = _changed_rooms(old_catalog, rooms, names)
         if term.dated is not None:
             term.dated.forget_released(changed_rooms)
-            term.dated.relist(names, rooms.parts, rooms.kinds)
+            term.dated.replace_catalog(names, rooms.parts, rooms.kinds)
         for allocation in term.active_allocations():
             for room in (*allocation.classrooms, *allocation.labs, *allocation.mobile):
                 if room in changed_rooms:
-                    self._report("conservation", f"room {room} is in use but changed or missing in the new catalog")
+                    self._report_violation(
+                        "conservation", f"room {room} is in use but changed or missing in the new catalog"
+                    )
             allocation.rename(names)
             term.free.difference_update(allocation.single_rooms())
         self._check_conservation(term)
 
-    def _correct(self, correction: events.Corrected) -> None:
+    def _apply_correction(self, correction: events.Corrected) -> None:
         """Apply a correction: free all rooms of the affected allocations, then assign their new rooms."""
         term = self._terms[correction.number]
         order, parts = term.rooms.order, term.rooms.parts
@@ -413,13 +423,15 @@ class RoomsChecker:
         term.free |= term.closed & reopened_rooms
         term.closed -= reopened_rooms
         for room in closed_rooms - term.free - term.closed:
-            self._report("double-grant", f"room {room} is closed while in use")
+            self._report_violation("double-grant", f"room {room} is closed while in use")
         term.free -= closed_rooms
         term.closed |= closed_rooms
         for transaction, rooms in moves_by_transaction.items():
             previous = term.confirmed[transaction]
             if not rooms.keys() <= {*previous.classrooms, *previous.labs, *previous.mobile}:
-                self._report("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
+                self._report_violation(
+                    "one-outcome", f"{format_transaction(transaction)} is moved out of rooms that it does not have"
+                )
             as_labs = [rooms.get(room, room) for room in (*previous.labs, *previous.mobile)]
             allocation = _Allocation(
                 term=previous.term,
@@ -466,50 +478,54 @@ class RoomsChecker:
         transaction, kind = (record.faculty_id, transaction_id_of(entry.request_id)), type(record)
         if kind is events.Reserved or kind is events.Denied:
             if transaction in self._term_by_transaction:
-                self._report("one-outcome", f"{name_of(transaction)} is decided a second time")
+                self._report_violation("one-outcome", f"{format_transaction(transaction)} is decided a second time")
             term = self._term_by_transaction[transaction] = self._terms[record.term]
         else:
             term = self._term_by_transaction[transaction]
         if kind is events.Reserved:
-            request = record[_REQUEST_START:] if entry.version <= 5 else self._dated_request(term, transaction, record)
-            self._reserve(term, transaction, record, request, batch.ts_us + record.hold_ms * 1_000)
+            request = (
+                record[_REQUEST_START:] if entry.version <= 5 else self._check_dated_request(term, transaction, record)
+            )
+            self._apply_reservation(term, transaction, record, request, batch.ts_us + record.hold_ms * 1_000)
         elif kind is events.Denied:
             if entry.version > 5:
-                self._dated_request(term, transaction, record)
+                self._check_dated_request(term, transaction, record)
             self._mark_ended(term, transaction)
             term.denied.add(transaction)
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is events.Reinstated:
-            self._reinstate(term, transaction, batch)
+            self._apply_reinstatement(term, transaction, batch)
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
         else:
-            self._keeps_dates |= entry.version > 1
-            self._release(term, transaction, record, batch)
+            self._has_dated_events |= entry.version > 1
+            self._apply_release(term, transaction, record, batch)
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
             self._check_conservation(term)
 
-    def _dated_request(
+    def _check_dated_request(
         self, term: _Term, transaction: Transaction, record: events.Reserved | events.Denied
     ) -> Requirements:
         """Check the dates and details of a request in version 6, and return its requirements."""
-        self._keeps_dates, request = True, events.fit_of(record) or ANY
-        if problem := date_rules.oversized_field(request):
-            self._report("limit", f"{name_of(transaction)} {problem}")
-        if problem := date_rules.malformed_dates(request):
+        self._has_dated_events, request = True, events.recorded_requirements_of(record) or ANY
+        if problem := date_rules.find_oversized_field(request):
+            self._report_violation("limit", f"{format_transaction(transaction)} {problem}")
+        if problem := date_rules.find_malformed_dates(request):
             request = Requirements(hours=request.hours, weeks=request.weeks)
         else:
             booking = CheckedBooking(request.hours, request.weeks, 0, {}, set(), request)
-            problem = date_rules.misstated_days(booking, None if term.dated is None else term.dated.calendar)
+            problem = date_rules.find_misstated_days(booking, None if term.dated is None else term.dated.calendar)
         if problem:
-            self._report("calendar", f"{name_of(transaction)} {problem}")
+            self._report_violation("calendar", f"{format_transaction(transaction)} {problem}")
         if request.schedule:
             self._dated_occupancy(term)
         return request
 
-    def _release(self, term: _Term, transaction: Transaction, released_event: events.Released, batch: Batch) -> None:
+    def _apply_release(
+        self, term: _Term, transaction: Transaction, released_event: events.Released, batch: Batch
+    ) -> None:
         if transaction not in term.confirmed:
-            self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
+            self._report_violation("one-outcome", f"{format_transaction(transaction)} is released but not confirmed")
             return
         if released_event.by_import:
             allocation = term.confirmed[transaction]
@@ -522,16 +538,18 @@ class RoomsChecker:
         term.confirmed.take(transaction)
         self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
 
-    def _reinstate(self, term: _Term, transaction: Transaction, batch: Batch) -> None:
+    def _apply_reinstatement(self, term: _Term, transaction: Transaction, batch: Batch) -> None:
         if transaction not in term.reinstatable:
-            self._report("one-outcome", f"{name_of(transaction)} is reinstated without a release that can be reversed")
+            self._report_violation(
+                "one-outcome", f"{format_transaction(transaction)} is reinstated without a release that can be reversed"
+            )
             return
         allocation, booking = term.reinstatable.pop(transaction)
         self._dated_occupancy(term).add(transaction, booking)
         term.confirmed.put(transaction, allocation)
         self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, term.name))
 
-    def _reserve(
+    def _apply_reservation(
         self,
         term: _Term,
         transaction: Transaction,
@@ -555,16 +573,22 @@ class RoomsChecker:
         if classrooms != reserved_event.asked_classrooms or labs != reserved_event.asked_labs:
             is_fewer = classrooms <= reserved_event.asked_classrooms and labs <= reserved_event.asked_labs
             if not (reserved_event.partial and is_fewer):
-                self._report("conservation", f"{name_of(transaction)} is granted the wrong number of rooms")
+                self._report_violation(
+                    "conservation", f"{format_transaction(transaction)} is granted the wrong number of rooms"
+                )
         if reserved_event.seats or reserved_event.needs:
-            needs = set(map(spelling, reserved_event.needs))
+            needs = set(map(normalize_name, reserved_event.needs))
             for room in rooms:
                 if catalog.seats[room] < reserved_event.seats or not needs <= catalog.labels[room]:
-                    self._report("conservation", f"room {room} does not have what {name_of(transaction)} needs")
+                    self._report_violation(
+                        "conservation", f"room {room} does not have what {format_transaction(transaction)} needs"
+                    )
         if catalog.owners:
             for room in allocation.single_rooms():
                 if room in catalog.owners and reserved_event.faculty_id not in catalog.owners[room]:
-                    self._report("conservation", f"room {room} of {name_of(transaction)} is kept for other faculties")
+                    self._report_violation(
+                        "conservation", f"room {room} of {format_transaction(transaction)} is kept for other faculties"
+                    )
         term.held.put(transaction, allocation)
 
     def _occupy(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
@@ -577,26 +601,32 @@ class RoomsChecker:
             single_rooms += [part for room in rooms for part in parts.get(room, (room,))] if parts else rooms
             for room in single_rooms:
                 if (room in labs) != as_labs:
-                    self._report("conservation", f"room {room} is granted as the wrong kind of room")
+                    self._report_violation("conservation", f"room {room} is granted as the wrong kind of room")
                 if term.dated is not None and room in term.rooms.kinds:
                     continue
                 if room in free_mask:
                     free_mask.remove(room)
                 elif not term.can_share(room, allocation):
-                    self._report("double-grant", f"room {room} is granted to {name_of(transaction)} but not free")
+                    self._report_violation(
+                        "double-grant", f"room {room} is granted to {format_transaction(transaction)} but not free"
+                    )
                 if allocation.slots:
                     term.shared.setdefault(room, []).append(allocation)
 
     def _close_hold(self, term: _Term, transaction: Transaction, record: Any, batch: Batch) -> None:
         allocation, kind = term.held.take(transaction), type(record)
         if allocation is None:
-            self._report("one-outcome", f"{kind.__name__} event for {name_of(transaction)}, which has no hold")
+            self._report_violation(
+                "one-outcome", f"{kind.__name__} event for {format_transaction(transaction)}, which has no hold"
+            )
             return
         self._mark_ended(term, transaction)
         is_expired = kind is events.Expired
         if is_expired != (batch.ts_us >= allocation.deadline_us):
             timing = "before" if is_expired else "at or after"
-            self._report("expiry", f"{name_of(transaction)} is {kind.__name__} {timing} its deadline")
+            self._report_violation(
+                "expiry", f"{format_transaction(transaction)} is {kind.__name__} {timing} its deadline"
+            )
         if kind is not events.Confirmed:
             term.free_rooms_of(transaction, allocation)
             self._remember_for_receipt(batch, ReceiptMatchKey(kind.__name__, transaction))
@@ -604,12 +634,12 @@ class RoomsChecker:
         term.confirmed.put(transaction, allocation)
         if self._receipts:
             self._remember_for_receipt(
-                batch, ReceiptMatchKey("Confirmed", transaction, allocation.by_kind()), term.names
+                batch, ReceiptMatchKey("Confirmed", transaction, allocation.rooms_by_kind()), term.names
             )
 
     def _mark_ended(self, term: _Term, transaction: Transaction) -> None:
         if transaction in term.ended:
-            self._report("one-outcome", f"{name_of(transaction)} has a second final result")
+            self._report_violation("one-outcome", f"{format_transaction(transaction)} has a second final result")
         term.ended.add(transaction)
 
     def _check_conservation(self, term: _Term) -> None:
@@ -620,11 +650,13 @@ class RoomsChecker:
         free_labs = len(unused_rooms & term.rooms.labs)
         used_labs = held_rooms.labs + confirmed_rooms.labs
         if free_labs + used_labs != labs:
-            self._report("conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}")
+            self._report_violation(
+                "conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}"
+            )
         classrooms, free_classrooms = len(term.rooms.kinds) - labs, len(unused_rooms) - free_labs
         used_classrooms = held_rooms.classrooms + confirmed_rooms.classrooms
         if free_classrooms + used_classrooms != classrooms:
-            self._report(
+            self._report_violation(
                 "conservation",
                 f"{free_classrooms} free classrooms and {used_classrooms} in use do not add up to {classrooms}",
             )
@@ -637,28 +669,28 @@ class RoomsChecker:
     def _remember_for_receipt(
         self, batch: Batch, match_key: ReceiptMatchKey, names: Mapping[str, str] | None = None
     ) -> None:
-        """Remember the current event if a client's receipt refers to it, so that `check_seen` can compare the two."""
+        """Remember the current event if a client's receipt refers to it, so that `check_observation` can compare the two."""
         if self.seq in self._receipts:
             names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
             self._receipt_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), match_key, names)
 
-    def check_seen(self, seen: Seen) -> None:
+    def check_observation(self, seen: Seen) -> None:
         """Record a violation unless a result seen by a client matches the logged event's epoch, hash and content."""
         self.seq = seen.seq
         event = self._receipt_events.get(seen.seq)
-        match_key, claim = what_was_seen(seen), sentence_of(seen)
+        match_key, claim = expected_log_facts(seen), describe_observation(seen)
         if event is None or event.match_key[:2] != match_key[:2]:
-            self._report("receipt", f"{claim}, but the log has no such event there")
+            self._report_violation("receipt", f"{claim}, but the log has no such event there")
         elif event.hash != seen.hash:
-            self._report("receipt", f"{claim}, but the log has another hash")
+            self._report_violation("receipt", f"{claim}, but the log has another hash")
         elif seen.epoch not in (None, event.epoch):
-            self._report("receipt", f"{claim}, but the log has another epoch")
-        elif _renamed(event.match_key.what, event.names) != _renamed(match_key.what, event.names):
-            self._report(
+            self._report_violation("receipt", f"{claim}, but the log has another epoch")
+        elif _with_current_names(event.match_key.what, event.names) != _with_current_names(match_key.what, event.names):
+            self._report_violation(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
             )
 
-    def _report(self, rule: str, message: str) -> None:
+    def _report_violation(self, rule: str, message: str) -> None:
         self.violations.append(BrokenRule(self.seq, rule, message))
 
 
@@ -674,9 +706,11 @@ def _weeks_of(weeks: int) -> frozenset[int]:
     return frozenset(week for week in range(weeks.bit_length()) if weeks >> week & 1)
 
 
-def _renamed(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
+def _with_current_names(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
     """Replace former room names with current ones, recursing into nested tuples."""
-    return tuple(_renamed(item, names) if isinstance(item, tuple) else names.get(item, item) for item in rooms)
+    return tuple(
+        _with_current_names(item, names) if isinstance(item, tuple) else names.get(item, item) for item in rooms
+    )
 
 
 def _catalog_of(event: events.CatalogAdopted) -> _CheckerCatalog:
@@ -691,7 +725,7 @@ def _catalog_of(event: events.CatalogAdopted) -> _CheckerCatalog:
     words = {
         row[0]: {row[0], *_resolve_strings(event, (row[2], *(row[4] if event.words else ())))} for row in event.rooms
     }
-    labels: dict[str, Set[str]] = {room: {spelling(word) for word in texts} for room, texts in words.items()}
+    labels: dict[str, Set[str]] = {room: {normalize_name(word) for word in texts} for room, texts in words.items()}
     owners: dict[str, set[int]] = {}
     for faculty_id, _, positions in event.kept:
         for position in positions:
@@ -713,7 +747,7 @@ def _changed_rooms(old: _CheckerCatalog, new: _CheckerCatalog, names: Mapping[st
     changed_rooms = set()
     for position, room in enumerate(old.order):
         name = names.get(room, room)
-        definition = position, old.kinds.get(room), _renamed(old.parts.get(room, ()), names)
+        definition = position, old.kinds.get(room), _with_current_names(old.parts.get(room, ()), names)
         if definition != (positions.get(name), new.kinds.get(name), new.parts.get(name, ())):
             changed_rooms.add(room)
     return changed_rooms

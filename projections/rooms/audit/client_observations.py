@@ -95,7 +95,7 @@ class ReceiptMatchKey(NamedTuple):
     what: tuple[Any, ...] = ()
 
 
-def what_was_seen(seen: Seen) -> ReceiptMatchKey:
+def expected_log_facts(seen: Seen) -> ReceiptMatchKey:
     """Return the facts that the log must contain for a result that a client observed."""
     match seen:
         case ObservedTermChange():
@@ -110,7 +110,7 @@ def what_was_seen(seen: Seen) -> ReceiptMatchKey:
             return ReceiptMatchKey(event_type, (seen.faculty_id, seen.transaction_id))
 
 
-def sentence_of(seen: Seen) -> str:
+def describe_observation(seen: Seen) -> str:
     """Describe a client's observation, as the beginning of an error message."""
     if isinstance(seen, ObservedTermClose):
         return f"a client saw term {seen.term} closed"
@@ -119,9 +119,9 @@ def sentence_of(seen: Seen) -> str:
     outcome = "accepted"
     if isinstance(seen, ObservedResult):
         outcome = seen.status if seen.code is None else f"{seen.status} ({seen.code})"
-    return f"a client saw {name_of((seen.faculty_id, seen.transaction_id))} {outcome}"
+    return f"a client saw {format_transaction((seen.faculty_id, seen.transaction_id))} {outcome}"
 
 
-def name_of(transaction: Transaction) -> str:
+def format_transaction(transaction: Transaction) -> str:
     """Format a transaction for an error message."""
     return f"transaction {transaction[1]} of faculty {transaction[0]}"

@@ -16,7 +16,7 @@ _TEXT_LIMITS: Final = {"details": (8, 1_024), "origin": (32, 4_096)}
 """The maximum number of named texts in each field, and their total size in bytes."""
 
 
-def oversized_field(request: Requirements) -> str | None:
+def find_oversized_field(request: Requirements) -> str | None:
     for name, (count_max, bytes_max) in _TEXT_LIMITS.items():
         pairs = getattr(request, name)
         if len(pairs) > count_max or sum(len(text.encode()) for pair in pairs for text in pair) > bytes_max:
@@ -24,7 +24,7 @@ def oversized_field(request: Requirements) -> str | None:
     return None
 
 
-def malformed_dates(request: Requirements) -> str | None:
+def find_malformed_dates(request: Requirements) -> str | None:
     """Check that a request's dates and meetings are well-formed, which the other rules assume."""
     named_days = filter(None, (request.since, request.first, request.last, request.term_start))
     for text in (*named_days, *(day for day, _, _ in request.dates)):
@@ -43,7 +43,7 @@ def malformed_dates(request: Requirements) -> str | None:
     return None
 
 
-def misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | None) -> str | None:
+def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | None) -> str | None:
     """Check that a new booking meets exactly on the days that its request states."""
     request = booking.request
     calendar = term_calendar or _senders_calendar(request)
@@ -61,7 +61,7 @@ def misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | Non
     return None if booking.times == expected_times else "has a schedule that differs from the days that it states"
 
 
-def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar: CheckedCalendar) -> str | None:
+def find_changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar: CheckedCalendar) -> str | None:
     """Check that an amendment limited to `scope` leaves the times, rooms and enrollment of earlier meetings alone.
 
     It may add an earlier meeting only by stating its date, its week or a first day. Bookings that have no meeting
@@ -81,12 +81,12 @@ def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar:
     for room in old.rooms.keys() | new.rooms.keys():
         changed_times |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & old_past_times
     for day in calendar.dates(old_past_times | changed_times):
-        if calendar.on_day(changed_times, day) or old.seats_on(day) != new.seats_on(day):
+        if calendar.slots_on_day(changed_times, day) or old.seats_on(day) != new.seats_on(day):
             return f"is amended from {first_day} on, but its meeting on {day} changes"
     return None
 
 
-def lost_dates(booking: CheckedBooking, term_calendar: CheckedCalendar | None, new: CheckedCalendar) -> str | None:
+def find_lost_dates(booking: CheckedBooking, term_calendar: CheckedCalendar | None, new: CheckedCalendar) -> str | None:
     """Check that new term dates neither shift nor drop a booking for specific dates.
 
     A series follows the term's first and last day, unless it has its own.

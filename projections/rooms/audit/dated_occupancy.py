@@ -16,7 +16,7 @@ from projections.rooms.audit import date_rules
 from projections.rooms.audit.checked_booking import CheckedBooking as CheckedBooking
 from projections.rooms.audit.checked_calendar import EVERYTHING, CheckedCalendar, times_of_periods
 from projections.rooms.audit.checked_calendar import times_of as times_of
-from projections.rooms.audit.client_observations import Transaction, name_of
+from projections.rooms.audit.client_observations import Transaction, format_transaction
 from projections.rooms.domain.transaction_ids import transaction_id_of
 
 _BREAKS: Final = 40
@@ -28,46 +28,52 @@ class DatedOccupancy:
     def __init__(self, parts: Mapping[str, Sequence[str]], closed: Iterable[str], report: Callable[[str, str], None]):
         self.parts = parts
         self.bookings: dict[Transaction, CheckedBooking] = {}
-        self._closed = dict.fromkeys(closed, EVERYTHING)
-        self._users: defaultdict[str, set[Transaction]] = defaultdict(set)
+        self._closed_times = dict.fromkeys(closed, EVERYTHING)
+        self._transactions_by_room: defaultdict[str, set[Transaction]] = defaultdict(set)
         """The transactions that may use each single room; entries are not removed."""
-        self._occupied: dict[str, int] = {}
+        self._occupied_times: dict[str, int] = {}
         """For each single room, at least the times at which it is in use. Releases do not reduce them."""
-        self._report = report
+        self._report_violation = report
         self.calendar: CheckedCalendar | None = None
         self._term_days = self._class_days = EVERYTHING
 
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
-        self._index(transaction)
+        self._index_rooms(transaction)
         for room, times in booking.rooms.items():
-            used_times = self._in_use(booking, times)
-            for single_room in self._singles(room):
-                occupied_times = self._occupied.get(single_room, EVERYTHING)
-                if used_times & occupied_times or used_times & self._closed.get(single_room, 0):
+            used_times = self._effective_times(booking, times)
+            for single_room in self._single_rooms_of(room):
+                occupied_times = self._occupied_times.get(single_room, EVERYTHING)
+                if used_times & occupied_times or used_times & self._closed_times.get(single_room, 0):
                     self._check_rooms([single_room])
                 else:
-                    self._occupied[single_room] = occupied_times | used_times
+                    self._occupied_times[single_room] = occupied_times | used_times
 
-    def relist(self, names: Mapping[str, str], parts: Mapping[str, Sequence[str]], singles: Iterable[str]) -> None:
+    def replace_catalog(
+        self, names: Mapping[str, str], parts: Mapping[str, Sequence[str]], singles: Iterable[str]
+    ) -> None:
         """Apply a new catalog with these renames, joined rooms and single rooms."""
-        closed_times = {names.get(room, room): times for room, times in self._closed.items()}
-        self._closed, self.parts = {room: closed_times[room] for room in singles if room in closed_times}, parts
-        self._users.clear()
-        self._occupied.clear()
+        closed_times = {names.get(room, room): times for room, times in self._closed_times.items()}
+        self._closed_times, self.parts = {room: closed_times[room] for room in singles if room in closed_times}, parts
+        self._transactions_by_room.clear()
+        self._occupied_times.clear()
         for transaction, booking in self.bookings.items():
             booking.rooms = {names.get(room, room): times for room, times in booking.rooms.items()}
             booking.as_labs = {names.get(room, room) for room in booking.as_labs}
-            self._index(transaction)
+            self._index_rooms(transaction)
 
     def release_from(self, transaction: Transaction, released: events.Released) -> None:
         """Release a booking from a day on. Its earlier meetings keep their rooms."""
         booking, scope = self.bookings[transaction], times_of_periods(released.at or ())
         days = {} if self.calendar is None else {str(day): day for day in self.calendar.dates()}
         if self.calendar is None or released.since not in days:
-            self._report("past", f"{name_of(transaction)} is released from a day that is not within its term")
+            self._report_violation(
+                "past", f"{format_transaction(transaction)} is released from a day that is not within its term"
+            )
         elif not self.calendar.begins_on(scope, days[released.since]):
-            self._report("past", f"{name_of(transaction)} is released for other days than from {released.since} on")
+            self._report_violation(
+                "past", f"{format_transaction(transaction)} is released for other days than from {released.since} on"
+            )
         booking.set_rooms({room: times & ~scope for room, times in booking.rooms.items()})
         booking.is_released = True
         if not booking.rooms:
@@ -81,15 +87,15 @@ class DatedOccupancy:
                 if not booking.rooms:
                     del self.bookings[transaction]
 
-    def uses(self) -> dict[str, dict[Transaction | None, int]]:
+    def room_uses(self) -> dict[str, dict[Transaction | None, int]]:
         """Return the times at which each transaction uses each single room. Those of None are the room's closures."""
         uses = defaultdict[str, dict[Transaction | None, int]](dict)
-        for room, times in self._closed.items():
+        for room, times in self._closed_times.items():
             uses[room][None] = times & self._term_days
         for transaction, booking in self.bookings.items():
             for room, times in booking.rooms.items():
-                for part in self._singles(room):
-                    uses[part][transaction] = uses[part].get(transaction, 0) | self._in_use(booking, times)
+                for part in self._single_rooms_of(room):
+                    uses[part][transaction] = uses[part].get(transaction, 0) | self._effective_times(booking, times)
         return dict(uses)
 
     def set_dates(self, dated: events.TermDated, *, keeps_dates: bool = False) -> None:
@@ -99,35 +105,37 @@ class DatedOccupancy:
         calendar = CheckedCalendar(first, last, breaks[:_BREAKS])
         is_valid = first <= last < calendar.end and len(breaks) <= _BREAKS
         if not is_valid or not all(first <= start <= end <= last for start, end in breaks):
-            self._report("calendar", f"the dates {first} to {last} and their breaks do not form a calendar")
+            self._report_violation("calendar", f"the dates {first} to {last} and their breaks do not form a calendar")
             return
         moves_week_one = self.calendar is not None and self.calendar.week_one != calendar.week_one
         if moves_week_one and self._has_limited_corrections():
-            self._report("calendar", "week 1 is moved although there are limited corrections")
+            self._report_violation("calendar", "week 1 is moved although there are limited corrections")
         if keeps_dates:
             for transaction, booking in self.bookings.items():
                 if not booking.is_released:
-                    self._check("calendar", transaction, date_rules.lost_dates(booking, self.calendar, calendar))
+                    self._report_if_problem(
+                        "calendar", transaction, date_rules.find_lost_dates(booking, self.calendar, calendar)
+                    )
         elif moves_week_one and any(
             booking.weeks and booking.times & self._term_days for booking in self.bookings.values()
         ):
-            self._report("calendar", "week 1 is moved although there are bookings for certain weeks")
+            self._report_violation("calendar", "week 1 is moved although there are bookings for certain weeks")
         self.calendar, self._term_days, self._class_days = calendar, calendar.term_days, calendar.class_days
-        self._check_rooms(list(self._users))
+        self._check_rooms(list(self._transactions_by_room))
 
-    def _check(self, rule: str, transaction: Transaction, problem: str | None) -> None:
+    def _report_if_problem(self, rule: str, transaction: Transaction, problem: str | None) -> None:
         if problem is not None:
-            self._report(rule, f"{name_of(transaction)} {problem}")
+            self._report_violation(rule, f"{format_transaction(transaction)} {problem}")
 
     def _has_limited_corrections(self) -> bool:
         is_split = any(times != booking.times for booking in self.bookings.values() for times in booking.rooms.values())
-        return is_split or any(times not in (0, EVERYTHING) for times in self._closed.values())
+        return is_split or any(times not in (0, EVERYTHING) for times in self._closed_times.values())
 
     def correct(self, corrected: events.Corrected, order: Sequence[str]) -> set[Transaction]:
         """Apply a correction, and return the transactions that it changes. `order` lists the room ids by position."""
         scope = EVERYTHING if corrected.at is None else times_of_periods(corrected.at)
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
-            self._report("calendar", "a correction is limited to an empty set of times")
+            self._report_violation("calendar", "a correction is limited to an empty set of times")
         unamended = dict(self._amend(events.Amended(*fields)) for fields in corrected.amendments)
         changes = defaultdict[Transaction, list[Any]](list)
         for faculty_id, request_id, *change in corrected.changes:
@@ -136,12 +144,12 @@ class DatedOccupancy:
             self._move(transaction, room_changes, scope, order)
         if corrected.at is not None and self.calendar is not None:
             for transaction, old in unamended.items():
-                problem = date_rules.changed_past(old, self.bookings[transaction], scope, self.calendar)
-                self._check("past", transaction, problem)
+                problem = date_rules.find_changed_past(old, self.bookings[transaction], scope, self.calendar)
+                self._report_if_problem("past", transaction, problem)
         closed_rooms = self._apply_closures(corrected, scope, order)
         changed_transactions = {*unamended, *changes}
         self._check_rooms(
-            {*closed_rooms, *(room for transaction in changed_transactions for room in self._index(transaction))}
+            {*closed_rooms, *(room for transaction in changed_transactions for room in self._index_rooms(transaction))}
         )
         return changed_transactions
 
@@ -150,24 +158,24 @@ class DatedOccupancy:
         transaction = amended.faculty_id, transaction_id_of(amended.request_id)
         booking = self.bookings[transaction]
         old, request = replace(booking, rooms=dict(booking.rooms)), amended.applied_to(booking.request)
-        self._check("limit", transaction, date_rules.oversized_field(request))
-        if (problem := date_rules.malformed_dates(request)) is None:
+        self._report_if_problem("limit", transaction, date_rules.find_oversized_field(request))
+        if (problem := date_rules.find_malformed_dates(request)) is None:
             booking.amend(request)
-        self._check("calendar", transaction, problem)
+        self._report_if_problem("calendar", transaction, problem)
         return transaction, old
 
     def _apply_closures(self, corrected: events.Corrected, scope: int, order: Sequence[str]) -> list[str]:
         """Close and reopen rooms, and return the single rooms that may now be closed while in use."""
         closed_rooms, reopened_rooms = (
-            [single_room for position in positions for single_room in self._singles(order[position])]
+            [single_room for position in positions for single_room in self._single_rooms_of(order[position])]
             for positions in (corrected.closed, corrected.reopened)
         )
-        self._closed |= {room: self._closed.get(room, 0) | scope for room in closed_rooms}
-        self._closed |= {room: self._closed.get(room, 0) & ~scope for room in reopened_rooms}
+        self._closed_times |= {room: self._closed_times.get(room, 0) | scope for room in closed_rooms}
+        self._closed_times |= {room: self._closed_times.get(room, 0) & ~scope for room in reopened_rooms}
         for position, is_closing, hours, weeks in corrected.closures:
-            for room in self._singles(order[position]):
-                times, closed_times = times_of(hours, weeks), self._closed.get(room, 0)
-                self._closed[room] = closed_times | times if is_closing else closed_times & ~times
+            for room in self._single_rooms_of(order[position]):
+                times, closed_times = times_of(hours, weeks), self._closed_times.get(room, 0)
+                self._closed_times[room] = closed_times | times if is_closing else closed_times & ~times
                 closed_rooms.append(room)
         return closed_rooms
 
@@ -176,12 +184,14 @@ class DatedOccupancy:
         rooms_before, as_labs = dict(booking.rooms), set(booking.as_labs)
         for position, destination, *optional_fields in changes:
             hours, weeks, as_lab = optional_fields or ((), 0, False)
-            times = booking.touched_by(times_of(hours, weeks) if hours or weeks else scope)
+            times = booking.meetings_overlapping(times_of(hours, weeks) if hours or weeks else scope)
             if position is not None:
                 room = order[position]
                 times, as_lab = times & rooms_before.get(room, 0), room in as_labs
                 if not times or times & ~booking.rooms[room]:
-                    self._report("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
+                    self._report_violation(
+                        "one-outcome", f"{format_transaction(transaction)} is moved out of rooms that it does not have"
+                    )
                     continue
                 booking.rooms[room] &= ~times
             if destination is not None:
@@ -190,43 +200,50 @@ class DatedOccupancy:
         for room, times, as_lab in arrivals:
             if as_lab and room not in booking.rooms:
                 booking.as_labs.add(room)
-            if self._in_use(booking, booking.rooms.get(room, 0) & times):
-                self._report("double-grant", f"room {room} is granted to {name_of(transaction)} twice")
+            if self._effective_times(booking, booking.rooms.get(room, 0) & times):
+                self._report_violation(
+                    "double-grant", f"room {room} is granted to {format_transaction(transaction)} twice"
+                )
             booking.rooms[room] = booking.rooms.get(room, 0) | times
-        if len(_levels(booking.rooms.values())) > booking.granted:
-            self._report("conservation", f"{name_of(transaction)} has more rooms than it was granted")
+        if len(_times_by_overlap_count(booking.rooms.values())) > booking.granted:
+            self._report_violation(
+                "conservation", f"{format_transaction(transaction)} has more rooms than it was granted"
+            )
 
-    def _singles(self, room: str) -> Sequence[str]:
+    def _single_rooms_of(self, room: str) -> Sequence[str]:
         return self.parts.get(room, (room,))
 
-    def _index(self, transaction: Transaction) -> list[str]:
-        singles = [single_room for room in self.bookings[transaction].rooms for single_room in self._singles(room)]
+    def _index_rooms(self, transaction: Transaction) -> list[str]:
+        singles = [
+            single_room for room in self.bookings[transaction].rooms for single_room in self._single_rooms_of(room)
+        ]
         for single_room in singles:
-            self._users[single_room].add(transaction)
+            self._transactions_by_room[single_room].add(transaction)
         return singles
 
-    def _in_use(self, booking: CheckedBooking, times: int) -> int:
+    def _effective_times(self, booking: CheckedBooking, times: int) -> int:
         return times & (self._class_days if booking.skips_breaks else self._term_days)
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
         for single_room in sorted(singles):
-            closed_times, occupied_times = self._closed.get(single_room, 0), 0
-            self._users[single_room] &= self.bookings.keys()
-            for transaction in sorted(self._users[single_room]):
+            closed_times, occupied_times = self._closed_times.get(single_room, 0), 0
+            self._transactions_by_room[single_room] &= self.bookings.keys()
+            for transaction in sorted(self._transactions_by_room[single_room]):
                 booking = self.bookings[transaction]
-                for room in (room for room in booking.rooms if single_room in self._singles(room)):
-                    times = self._in_use(booking, booking.rooms[room])
+                for room in (room for room in booking.rooms if single_room in self._single_rooms_of(room)):
+                    times = self._effective_times(booking, booking.rooms[room])
                     if times & closed_times:
-                        self._report("double-grant", f"room {single_room} is closed while in use")
+                        self._report_violation("double-grant", f"room {single_room} is closed while in use")
                     if times & occupied_times:
-                        self._report(
-                            "double-grant", f"room {single_room} is granted to {name_of(transaction)} but not free"
+                        self._report_violation(
+                            "double-grant",
+                            f"room {single_room} is granted to {format_transaction(transaction)} but not free",
                         )
                     occupied_times |= times
-            self._occupied[single_room] = occupied_times
+            self._occupied_times[single_room] = occupied_times
 
 
-def _levels(sets: Iterable[int]) -> list[int]:
+def _times_by_overlap_count(sets: Iterable[int]) -> list[int]:
     """Return the times that are in at least one, two, three … of the sets, without the empty results."""
     levels: list[int] = []
     for times in sets:

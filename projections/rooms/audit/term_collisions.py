@@ -12,7 +12,7 @@ from itertools import combinations, product
 from operator import or_
 
 from projections.rooms.audit.checked_calendar import CheckedCalendar
-from projections.rooms.audit.client_observations import Transaction, name_of
+from projections.rooms.audit.client_observations import Transaction, format_transaction
 from projections.rooms.audit.dated_occupancy import DatedOccupancy
 
 
@@ -22,7 +22,7 @@ def collisions_between(terms: Mapping[str, DatedOccupancy]) -> Iterator[str]:
 
     @cache
     def uses_of(name: str) -> dict[str, dict[Transaction | None, int]]:
-        return terms[name].uses()
+        return terms[name].room_uses()
 
     for (name, calendar), (other_name, other_calendar) in combinations(calendars.items(), 2):
         if calendar.last < other_calendar.first or other_calendar.last < calendar.first:
@@ -37,8 +37,8 @@ def collisions_between(terms: Mapping[str, DatedOccupancy]) -> Iterator[str]:
                     day = _first_common_day(times, calendar, other_times, other_calendar)
                     if day and (user or other_user):
                         yield (
-                            f"on {day}, room {room} is {_use(user)} in term {name} "
-                            f"and {_use(other_user)} in term {other_name}"
+                            f"on {day}, room {room} is {_describe_use(user)} in term {name} "
+                            f"and {_describe_use(other_user)} in term {other_name}"
                         )
 
 
@@ -52,10 +52,10 @@ def _first_common_day(
     times: int, calendar: CheckedCalendar, other_times: int, other_calendar: CheckedCalendar
 ) -> date | None:
     for day in calendar.dates(times) if other_times else ():
-        if day in other_calendar and calendar.on_day(times, day) & other_calendar.on_day(other_times, day):
+        if day in other_calendar and calendar.slots_on_day(times, day) & other_calendar.slots_on_day(other_times, day):
             return day
     return None
 
 
-def _use(transaction: Transaction | None) -> str:
-    return "closed" if transaction is None else f"used by {name_of(transaction)}"
+def _describe_use(transaction: Transaction | None) -> str:
+    return "closed" if transaction is None else f"used by {format_transaction(transaction)}"

@@ -8,8 +8,8 @@ from es.machine import Accepted, Decision, ReadResult
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
-from projections.rooms.decisions.field_validation import cut, is_text, term_reason
-from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid
+from projections.rooms.decisions.field_validation import is_text, term_reason, truncate_reason
+from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid_result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
@@ -21,7 +21,7 @@ from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel
 
 
-def release(state: WriteModel, command: Release, today: date | None = None) -> Decision:
+def decide_release(state: WriteModel, command: Release, today: date | None = None) -> Decision:
     """Release the rooms of a confirmed allocation (requirement A12).
 
     The original request keeps its result (requirement A10). A repeated release gets the first reply, even with a
@@ -31,7 +31,7 @@ def release(state: WriteModel, command: Release, today: date | None = None) -> D
     if field is not None:
         return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
-    outcome = state.finished(command.faculty_id, request_id)
+    outcome = state.find_outcome(command.faculty_id, request_id)
     if outcome is None or outcome.ending != outcomes.CONFIRMED:
         return ReadResult(
             Result(
@@ -48,9 +48,9 @@ def release(state: WriteModel, command: Release, today: date | None = None) -> D
     released_event = events.Released(command.faculty_id, command.reason)
     if command.since or command.first or command.by_import:
         try:
-            released_event = _dated_release(state.term_numbered(outcome.term), outcome, command, today)
+            released_event = _dated_release(state.term_by_number(outcome.term), outcome, command, today)
         except InvalidDates as error:
-            return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
+            return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
     return Accepted((event_of(released_event, command.actor, request_id),), reply)
 
 
@@ -79,10 +79,10 @@ def close_term(state: WriteModel, command: CloseTerm) -> Decision:
     term = state.terms.get(command.term)
     if term is not None:
         event = event_of(events.TermClosed(term.number), command.actor, "")
-        return Accepted((event,), _closed_result(command.term, term.closure(0)))
+        return Accepted((event,), _term_closed_result(command.term, term.closing_totals(0)))
     closure = state.closed_terms.get(command.term)
     if closure is not None:
-        return ReadResult(_closed_result(command.term, closure), closure.seq)
+        return ReadResult(_term_closed_result(command.term, closure), closure.seq)
     suffix = "was ever opened; open terms" if state.terms else "was ever opened"
     reason = term_reason("no term (semester)", command.term, suffix, state.terms)
     return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
@@ -99,7 +99,7 @@ def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
 
 
-def _closed_result(term: str, closure: ClosedTermTotals) -> TermResult:
+def _term_closed_result(term: str, closure: ClosedTermTotals) -> TermResult:
     return TermResult(
         term=term,
         status=commands.ACCEPTED,

@@ -9,20 +9,20 @@ from itertools import pairwise
 from typing import Any, Final
 
 from projections.rooms.commands import Amendment
-from projections.rooms.decisions.field_validation import name_on_wire, spoken
+from projections.rooms.decisions.field_validation import format_field_name, name_on_wire
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
-from projections.rooms.domain.meeting_times import Hours, spans_of, week_set
+from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requested_dates import (
-    counting_calendar,
     day_in_term,
-    outside,
     regular_meetings,
     resolve_dates,
     series_days,
     skips_breaks,
+    spans_outside,
     stated_range,
+    week_numbering_calendar,
     weekly_summary,
     whole_days,
     with_schedule,
@@ -36,8 +36,8 @@ from projections.rooms.domain.term_calendar import (
     OtherWeekdays,
     TermCalendar,
     is_weekly,
-    occupied,
     parse_date,
+    times_within_term,
 )
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
@@ -45,21 +45,23 @@ _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled"
 _NEVER_ENDS: Final = "9999-12-31"
 
 
-def amended(old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None) -> Requirements:
+def apply_amendment(
+    old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None
+) -> Requirements:
     """Apply an amendment whose values are valid to the meetings in `scope`. Raises InvalidDates."""
-    new = amended_or_cancelled(old, amendment, scope, calendar)
+    new = apply_amendment_or_cancel(old, amendment, scope, calendar)
     if amendment.cancels and new.is_cancelled:
         raise InvalidDates("this would cancel every meeting; release the allocation instead")
     return new
 
 
-def amended_or_cancelled(
+def apply_amendment_or_cancel(
     old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None
 ) -> Requirements:
-    """Apply an amendment like `amended`, but allow it to cancel every meeting."""
+    """Apply an amendment like `apply_amendment`, but allow it to cancel every meeting."""
     values = amendment.values
     if forbidden := sorted(_EXACT_FIELDS & values.keys()):
-        raise InvalidDates(f"{spoken(name_on_wire(forbidden[0]))} can be set only by an exact correction")
+        raise InvalidDates(f"{format_field_name(name_on_wire(forbidden[0]))} can be set only by an exact correction")
     edits = (amendment.cancels, amendment.dates, amendment.restores, any(name in values for name in _SERIES_FIELDS))
     if sum(map(bool, edits)) > 1:
         raise InvalidDates("an amendment can change the series, give new dates, cancel or restore, but only one")
@@ -105,7 +107,7 @@ def _without_dates(requirements: Requirements) -> Requirements:
 
 
 def _series_of(requirements: Requirements, term_calendar: TermCalendar | None) -> Series:
-    calendar = counting_calendar(requirements, term_calendar)
+    calendar = week_numbering_calendar(requirements, term_calendar)
     if calendar is None:
         raise InvalidDates("the term has no dates yet; set them first")
     return Series.of(requirements, calendar)
@@ -115,10 +117,10 @@ def _with_series(stated: Requirements, series: Series) -> Requirements:
     """Return requirements with the schedule of `series`. `stated` has its first day, last day and weeks."""
     spans, dates = series.expand(), series.irregular_meetings
     if not spans:
-        raise InvalidDates(f"there would be no meeting{stated.when}")
+        raise InvalidDates(f"there would be no meeting{stated.times_suffix}")
     if series.skips_breaks or not dates:
         regular_days = {meeting.day for meeting in series.occurrences(series.regular_spans)}
-        missing = (*series.cancelled_meetings, *series.moved.values())
+        missing = (*series.cancelled_meetings, *series.moved_meetings.values())
         cancelled = sorted({str(meeting.day) for meeting in missing if meeting.day not in regular_days})
         new = stated._replace(
             hours=series.latest_hours or stated.hours,
@@ -136,7 +138,7 @@ def _with_series(stated: Requirements, series: Series) -> Requirements:
         new = _without_dates(stated)._replace(hours=hours, weeks=weeks, dates=dates_listed)
     new = with_schedule(new, spans, series.skips_breaks)
     is_implied = Series.from_schedule(new, series.calendar) == series
-    return new._replace(series=() if is_implied else series.stored())
+    return new._replace(series=() if is_implied else series.to_stored())
 
 
 def _with_restored_meetings(
@@ -159,7 +161,7 @@ def _with_replaced_meetings(
             return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
         if not old.hours:
             raise InvalidDates("this would cancel every meeting; release the allocation instead")
-        return without_meetings(old, calendar)._replace(series=series.pause(scope.times).stored())
+        return without_meetings(old, calendar)._replace(series=series.pause(scope.times).to_stored())
     if not removed and (scope.last is not None or not dates):
         raise InvalidDates("there is no meeting on these dates")
     for day, _, _ in dates:
@@ -168,21 +170,21 @@ def _with_replaced_meetings(
             raise InvalidDates(f"{day} is in the break {term_break.name}; request that date as a separate event")
     if not series.skips_breaks and len(series.meetings) <= DATES_MAX:
         series = series.as_dates()
-    moved = series.moved
+    moved = series.moved_meetings
     originals = {meeting: moved.get(meeting, meeting) for meeting in removed}
-    stated, series = _without_scope(old, series, scope)
+    stated, series = _without_meetings_in(old, series, scope)
     return _with_series(stated, series.with_replacements(originals, map(occurrence_of, dates)))
 
 
-def _without_scope(stated: Requirements, series: Series, scope: DateScope) -> tuple[Requirements, Series]:
+def _without_meetings_in(stated: Requirements, series: Series, scope: DateScope) -> tuple[Requirements, Series]:
     """Remove the meetings in `scope`: by exceptions for one date, by a pause for a range, or by ending the series."""
     calendar, first = series.calendar, scope.first
     if not series.pattern or (first is not None and first == scope.last):
         return stated, series.cancel(scope.times)
-    if not any(weeks & week_set([WEEKS_MAX]) for _, _, weeks in scope.times.spans) or scope.last is not None:
+    if not any(weeks & week_mask([WEEKS_MAX]) for _, _, weeks in scope.times.spans) or scope.last is not None:
         return stated, series.pause(scope.times)
     if first is None or calendar.days(first + timedelta(days=1)) - scope.times:  # only some of the weekly hours end
-        series = series.with_pattern(outside(series.pattern, scope.times))
+        series = series.with_pattern(spans_outside(series.pattern, scope.times))
         return stated, series.cancel(scope.times)
     keeps_first_day = bool(calendar.days(first) - scope.times)
     last = str(first if keeps_first_day else first - timedelta(days=1))
@@ -196,7 +198,7 @@ def _without_spanning_weeks(stated: Requirements, calendar: TermCalendar) -> Req
         return stated
     first = max(calendar.first, parse_date(stated.first)) if stated.first else calendar.first
     last = min(calendar.last, parse_date(stated.last)) if stated.last else calendar.last
-    spanned = week_set(range(calendar.week_of(first), calendar.week_of(last) + 1))
+    spanned = week_mask(range(calendar.week_of(first), calendar.week_of(last) + 1))
     if spanned & ~stated.weeks:
         return stated
     return stated._replace(weeks=0, schedule=spans_of(stated.times), skips_breaks=True)
@@ -209,7 +211,7 @@ def _with_changed_series(
     values = amendment.values
     range_fields: dict[str, Any] = {name: value for name, value in values.items() if name in ("weeks", "first", "last")}
     range_fields = {name: value for name, value in range_fields.items() if value != getattr(old, name)}
-    calendar = counting_calendar(old, term_calendar)
+    calendar = week_numbering_calendar(old, term_calendar)
     if calendar is None or not old.hours or amendment.hours == ():
         return _with_replaced_times(old, amendment, range_fields, scope, term_calendar)
     series = Series.of(old, calendar)
@@ -285,7 +287,7 @@ def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope
     is_series = bool(series.pattern) and skips_breaks(stated, regular_meetings(stated, calendar), calendar)
     if is_series == series.skips_breaks:
         return series
-    breaks = occupied(calendar, ALWAYS) - occupied(calendar, ALWAYS, class_days_only=True)
+    breaks = times_within_term(calendar, ALWAYS) - times_within_term(calendar, ALWAYS, class_days_only=True)
     if not is_series:
         series = series.without_days(breaks - (scope.times & series.days))
     elif series.meetings_during(breaks - scope.times):
@@ -303,7 +305,7 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
         days &= series.days
     elif scope.last is None:
         days &= whole_days(old_days, series.calendar)
-    spans = outside(spans_of(hours), ALWAYS - days)
+    spans = spans_outside(spans_of(hours), ALWAYS - days)
     meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):
         raise OtherWeekdays("the new hours fall on other weekdays than these dates; give the new dates instead")

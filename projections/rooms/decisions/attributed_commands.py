@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
 from projections.rooms.commands import FORBIDDEN, INVALID, Answer, CloseTerm, Reserve, TermResult
-from projections.rooms.decisions.field_validation import cut
-from projections.rooms.decisions.results import invalid
+from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.decisions.results import invalid_result
 from projections.rooms.directory.commands import (
     INVALID_GRANT,
     NOT_ACTIVATED,
@@ -86,5 +86,5 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
 
 def _refusal(command: Any, code: str, reason: str) -> ReadResult:
     if isinstance(command, CloseTerm):
-        return ReadResult(TermResult(command.term, INVALID, code, cut(reason)))
-    return ReadResult(invalid(command.transaction_id, code, cut(reason)))
+        return ReadResult(TermResult(command.term, INVALID, code, truncate_reason(reason)))
+    return ReadResult(invalid_result(command.transaction_id, code, truncate_reason(reason)))

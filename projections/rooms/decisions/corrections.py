@@ -25,11 +25,11 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
-from projections.rooms.decisions.field_validation import cut, term_reason
+from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
 from projections.rooms.decisions.past_meetings import changed_past_day
-from projections.rooms.decisions.quotas import lack_for_correction
-from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_fit
+from projections.rooms.decisions.quotas import find_exceeded_correction_quota
+from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_requirements
 from projections.rooms.decisions.requested_changes import (
     PLACEMENT_CHANGES_MAX,
     AffectedAllocation,
@@ -39,7 +39,7 @@ from projections.rooms.decisions.requested_changes import (
     add_boundaries,
     position_of,
 )
-from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid
+from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result
 from projections.rooms.decisions.room_users import RoomUser, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
 from projections.rooms.decisions.scratch_occupancy import section_name
@@ -55,7 +55,7 @@ from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 
-def correct(state: WriteModel, settings: DecisionSettings, command: Correct | CorrectPlacements) -> Decision:
+def decide_correction(state: WriteModel, settings: DecisionSettings, command: Correct | CorrectPlacements) -> Decision:
     """Decide a room correction, applying either all of it or nothing.
 
     A retry with the same command id gets the first reply, even if it lists different changes (requirement A10). The
@@ -68,9 +68,9 @@ def correct(state: WriteModel, settings: DecisionSettings, command: Correct | Co
     if not is_name(reason) and (reason or not actor.startswith("faculty:")):
         return ReadResult(bad_name_result(transaction_id, "reason", reason))
     request_id = request_id_of(transaction_id)
-    previous = state.act(actor, request_id)
+    previous = state.find_admin_outcome(actor, request_id)
     if previous is not None:
-        term = state.term_numbered(previous.term)
+        term = state.term_by_number(previous.term)
         changes = _changes_by_id(state.catalog_at(term, previous.seq), previous.changes)
         return ReadResult(TermChangeResult(transaction_id, term.name, changes), previous.seq)
     open_term = state.terms.get(name)
@@ -78,15 +78,15 @@ def correct(state: WriteModel, settings: DecisionSettings, command: Correct | Co
         code, problem = (commands.TERM_CLOSED, "is closed") if name in state.closed_terms else (
             commands.UNKNOWN_TERM, "is not open"
         )  # fmt: skip
-        return ReadResult(invalid(transaction_id, code, term_reason("the term (semester)", name, problem)))
+        return ReadResult(invalid_result(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
-        event = _Correction(state, open_term, command).event()
+        event = _Correction(state, open_term, command).build_event()
     except CorrectionRefused as error:
         code, message = error.args
-        return ReadResult(Result(transaction_id, commands.INVALID, code, cut(message)))
+        return ReadResult(Result(transaction_id, commands.INVALID, code, truncate_reason(message)))
     if not any((event.changes, event.closed, event.reopened, event.amendments, event.closures, event.dismissed)):
         return ReadResult(TermChangeResult(transaction_id, name))
-    if (refusal := lack_for_correction(state, settings.bounds, actor, event)) is not None:
+    if (refusal := find_exceeded_correction_quota(state, settings.bounds, actor, event)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, event.changes))
     return Accepted((events.correction_event(event, actor, request_id),), reply)
@@ -99,7 +99,7 @@ def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[
     return tuple(
         PlacementChange(
             faculty_id, transaction_id_of(request_id), name(room), name(destination), hours, weeks
-        ).simplified()
+        ).as_simple_change()
         for faculty_id, request_id, room, destination, hours, weeks, _ in (
             events.PlacementMoved(*change) for change in changes
         )
@@ -117,7 +117,7 @@ class _Correction:
         self._state, self._term, self._catalog = state, term, term.catalog
         self._command = CorrectPlacements(**command._asdict())
         # A correction that `Correct` can express gets one new room for each change, as its senders expect.
-        self._may_split = not self._command._replace(since="").is_plain
+        self._may_split_rooms = not self._command._replace(since="").is_simple_correction
         limit = CHANGES_MAX if isinstance(command, Correct) else PLACEMENT_CHANGES_MAX
         if (
             max(
@@ -133,44 +133,46 @@ class _Correction:
             raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
         self._requested_changes = RequestedChanges(state, term, self._command)
 
-    def event(self) -> events.Corrected:
+    def build_event(self) -> events.Corrected:
         requested_changes, event = self._requested_changes, self._closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
-        free_rooms = self._vacated(closures)
+        free_rooms = self._occupancy_without_affected(closures)
         self._keep_rooms(free_rooms)
-        self._close(free_rooms, event, closures)
+        self._apply_closures(free_rooms, event, closures)
         for step in requested_changes.steps:
             if not step.is_open:
                 step.result = [step.move]
                 if step.move.to is not None:
-                    self._take(free_rooms, step.move.to, step.move.times, step.section.fit.times)
+                    self._take_room(free_rooms, step.move.to, step.move.times, step.section.fit.times)
         for section in requested_changes.sections.values():
             if section.is_amended:
                 self._apply_amendment(free_rooms, section)
         failed_steps = ReplacementSearch(
-            self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split
+            self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms
         ).run()
         if failed_steps := [
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
         ]:
-            raise CorrectionRefused(commands.NOT_FREE, self._no_other_room(failed_steps))
+            raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps))
         amendments = tuple(
-            events.Amended.between(section.key, section.stored.fit, section.fit)
+            events.Amended.from_difference(section.key, section.stored.fit, section.fit)
             for section in requested_changes.sections.values() if section.fit != section.stored.fit
         )  # fmt: skip
-        event = event._replace(changes=tuple(self._changes()), amendments=amendments, dismissed=self._dismissed())
+        event = event._replace(
+            changes=tuple(self._stored_moves()), amendments=amendments, dismissed=self._dismissed_denials()
+        )
         if len(msgpack.packb(event)) > ENTRY_BYTES_MAX:
             raise CorrectionRefused(
                 commands.BAD_FIELD, "too many changes (cambios) for one event; send them in several messages"
             )
-        self._verify(event, closures)
+        self._verify_event(event, closures)
         return event
 
-    def _dismissed(self) -> tuple[TransactionKey, ...]:
+    def _dismissed_denials(self) -> tuple[TransactionKey, ...]:
         keys: dict[TransactionKey, None] = {}
         for faculty_id, transaction_id in self._command.dismisses:
             key = faculty_id, request_id_of(transaction_id)
-            outcome = self._state.finished(*key)
+            outcome = self._state.find_outcome(*key)
             if outcome is None or outcome.ending != outcomes.DENIED or outcome.term != self._term.number:
                 message = f"no denied request {transaction_id} of faculty {faculty_id} is known in this term"
                 raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
@@ -215,11 +217,11 @@ class _Correction:
             closed=closed_rooms,
             reopened=reopened_rooms,
             reason=command.reason,
-            at=self._periods(),
+            at=self._event_periods(),
             closures=tuple(room_closures),
         )
 
-    def _periods(self) -> tuple[Period, ...] | None:
+    def _event_periods(self) -> tuple[Period, ...] | None:
         """Return the event's `at`: the command's own periods, unless its days limit them further."""
         scope, periods = self._requested_changes.scope, self._command.at
         if scope == ALWAYS:
@@ -235,7 +237,7 @@ class _Correction:
                 sets = (times,) if room in boundaries else (times, self._term.closed_times(room))
                 add_boundaries(boundaries[room], sets, f"the closures of room {self._catalog.ids[room]}")
 
-    def _vacated(self, closures: Iterable[int]) -> FreeRooms:
+    def _occupancy_without_affected(self, closures: Iterable[int]) -> FreeRooms:
         """Return the term's occupancy without the affected allocations and closures."""
         free_rooms = FreeRooms(self._term)
         for key in self._requested_changes.sections:
@@ -246,14 +248,14 @@ class _Correction:
 
     def _keep_rooms(self, free_rooms: FreeRooms) -> None:
         for section in self._requested_changes.sections.values():
-            for room, times, _ in section.staying():
+            for room, times, _ in section.unmoved_placements():
                 # An amendment may leave the room for only the meetings in its scope, so those are taken separately.
-                untouched_times = times & section.untouched if section.is_amended else times
+                untouched_times = times & section.untouched_meetings if section.is_amended else times
                 other_times = NEVER if section.is_rescheduled else times - untouched_times
                 for kept_times in filter(None, (untouched_times, other_times)):
                     free_rooms.take_during(self._catalog.bits[room], kept_times, section.fit.times)
 
-    def _close(self, free_rooms: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
+    def _apply_closures(self, free_rooms: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
         named_rooms = {part: room for room in event.closed for part in positions_in(self._catalog.bits[room])}
         for room, times in closures.items():
             if times:
@@ -263,13 +265,13 @@ class _Correction:
     def _apply_amendment(self, free_rooms: FreeRooms, section: AffectedAllocation) -> None:
         """Keep the rooms that are free at an amended section's times, and add steps for those that it must replace."""
         exact = self._command.exact
-        for room, all_times, as_lab in section.staying():
-            move = Move(room, None, all_times - section.untouched, as_lab)
-            if not move.times or (section.is_rescheduled and not self._try_to_stay(free_rooms, section, move)):
+        for room, all_times, as_lab in section.unmoved_placements():
+            move = Move(room, None, all_times - section.untouched_meetings, as_lab)
+            if not move.times or (section.is_rescheduled and not self._try_to_keep_room(free_rooms, section, move)):
                 continue
             lacks_feature = section.rooms_without_new_features(self._catalog) >> room & 1
-            if not exact and lacks_feature and free_rooms.in_effect(move.times, section.fit.times):
-                free_rooms.leave_during(self._catalog.bits[room], move.times, section.fit.times)
+            if not exact and lacks_feature and free_rooms.effective_times(move.times, section.fit.times):
+                free_rooms.vacate_during(self._catalog.bits[room], move.times, section.fit.times)
                 self._requested_changes.add(Step(section, move, is_open=True))
                 continue
             is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
@@ -287,30 +289,32 @@ class _Correction:
     def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
         changes_demand = section.is_rescheduled or section.sets_seats
-        return changes_demand and bool(free_rooms.in_effect(move.times, section.fit.times))
+        return changes_demand and bool(free_rooms.effective_times(move.times, section.fit.times))
 
-    def _try_to_stay(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
+    def _try_to_keep_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Take a rescheduled section's room at its new times. If that is impossible, add a step to replace it."""
         room, times, hours = move.room, move.times, section.fit.times
         assert room is not None
-        is_forbidden = not self._requested_changes.may_take(section, room) and section.extends(room, times)
-        free_mask = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
-            self._gain(free_rooms, section, room, times)
+        is_forbidden = not self._requested_changes.may_take(section, room) and section.gains_room_time(room, times)
+        free_mask = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_other_terms(
+            self._newly_used_times(free_rooms, section, room, times)
         )
         if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free_mask):
             self._requested_changes.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
             return False
         if is_forbidden:
             self._requested_changes.check_allowed(section, room)
-        self._take(free_rooms, room, times, hours)
+        self._take_room(free_rooms, room, times, hours)
         return True
 
-    def _gain(self, free_rooms: FreeRooms, section: AffectedAllocation, room: int, times: Times) -> Times:
+    def _newly_used_times(self, free_rooms: FreeRooms, section: AffectedAllocation, room: int, times: Times) -> Times:
         """Return the part of `times` in which a section will use a room, but did not before."""
         old_times = next((placement.times for placement in section.original if placement.room == room), NEVER)
-        return free_rooms.in_effect(times, section.fit.times) - free_rooms.in_effect(old_times, section.stored.hours)
+        return free_rooms.effective_times(times, section.fit.times) - free_rooms.effective_times(
+            old_times, section.stored.hours
+        )
 
-    def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
+    def _stored_moves(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
         times_by_move: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
         for step in self._requested_changes.steps:
@@ -338,25 +342,32 @@ class _Correction:
         # A limited change without times is refused if it concerns only breaks or weeks outside the term.
         return section.scope != ALWAYS and not DatedTimes(times, hours, self._term.calendar).times
 
-    def _verify(self, event: events.Corrected, closures: dict[int, Times]) -> None:
+    def _verify_event(self, event: events.Corrected, closures: dict[int, Times]) -> None:
         """Try the event as replicas will apply it, because they cannot refuse it.
 
         Placements may merge into one that needs its room all week, which is more than each of them needed.
         """
-        new_allocations, free_rooms = allocations_after(event, self._state.placements), self._vacated(closures)
-        self._check_past(event, new_allocations)
-        self._close(free_rooms, event, closures)
+        new_allocations, free_rooms = (
+            allocations_after(event, self._state.placements),
+            self._occupancy_without_affected(closures),
+        )
+        self._check_past_unchanged(event, new_allocations)
+        self._apply_closures(free_rooms, event, closures)
         for key, section in self._requested_changes.sections.items():
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
-                self._take(free_rooms, room, times, section.fit.times)
+                self._take_room(free_rooms, room, times, section.fit.times)
                 if self._term.neighbors:
-                    self._check_other_terms(room, self._gain(free_rooms, section, room, times), is_closure=False)
+                    self._check_other_terms(
+                        room, self._newly_used_times(free_rooms, section, room, times), is_closure=False
+                    )
         for room, times in closures.items() if self._term.neighbors else ():
             self._check_other_terms(
-                room, free_rooms.in_effect(times - self._term.closed_times(room), ()), is_closure=True
+                room, free_rooms.effective_times(times - self._term.closed_times(room), ()), is_closure=True
             )
 
-    def _check_past(self, event: events.Corrected, results: Mapping[TransactionKey, CorrectedAllocation]) -> None:
+    def _check_past_unchanged(
+        self, event: events.Corrected, results: Mapping[TransactionKey, CorrectedAllocation]
+    ) -> None:
         if event.at is None or self._term.calendar is None:
             return
         for faculty_id, request_id, *_ in event.amendments:
@@ -371,15 +382,15 @@ class _Correction:
     def _check_other_terms(self, position: int, new_times: Times, *, is_closure: bool) -> None:
         """Refuse the correction if an overlapping term uses a room at times that are new for this term."""
         calendar, rooms = self._term.calendar, self._catalog.bits[position]
-        if calendar is None or not rooms & self._term.taken_by_neighbors(new_times):
+        if calendar is None or not rooms & self._term.taken_by_other_terms(new_times):
             return
         room = self._catalog.ids[position]
         for user in chain(*(self._users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
             if user.times.overlaps(new_times) and (user.transaction or not is_closure):
                 day = str(calendar.occurrences(user.times & new_times)[0].day)
-                program = cut(section_name(self._state, user.transaction)) if user.transaction else ""
+                program = truncate_reason(section_name(self._state, user.transaction)) if user.transaction else ""
                 use = f"it belongs to {program}" if program else "it is closed"
-                text = cut(f"room {room} is not free on {day}: {use} in term {user.term.name}")
+                text = truncate_reason(f"room {room} is not free on {day}: {use} in term {user.term.name}")
                 values = {"room": room, "program": program, "term": user.term.name, "date": day}
                 raise CorrectionRefused(
                     commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_IN_OTHER_TERM, values)
@@ -390,7 +401,7 @@ class _Correction:
         assert self._term.calendar is not None
         return users_in_other_terms(self._state, self._term, self._term.calendar)
 
-    def _take(self, free_rooms: FreeRooms, room: int, times: Times, hours: Hours) -> None:
+    def _take_room(self, free_rooms: FreeRooms, room: int, times: Times, hours: Hours) -> None:
         self._check_free(free_rooms, self._catalog.bits[room], room, times, hours)
         free_rooms.take_during(self._catalog.bits[room], times, hours)
 
@@ -399,7 +410,7 @@ class _Correction:
         blocked_rooms = room_mask & ~free_rooms.free_in_term(times, hours)
         if not blocked_rooms:
             return
-        room, wanted_times = self._catalog.ids[position], free_rooms.in_effect(times, hours)
+        room, wanted_times = self._catalog.ids[position], free_rooms.effective_times(times, hours)
         for allocation, other, placed_times in self._state.occupants(self._term):
             if not self._catalog.bits[other] & blocked_rooms:
                 continue
@@ -408,24 +419,24 @@ class _Correction:
                 section := self._requested_changes.sections.get((allocation.faculty_id, allocation.request_id))
             ) is not None:
                 staying_times = next(
-                    (placement.times for placement in section.staying() if placement.room == other), NEVER
+                    (placement.times for placement in section.unmoved_placements() if placement.room == other), NEVER
                 )
                 own_hours = section.fit.times
             if staying_times and (
                 ALWAYS in (times, staying_times)
-                or free_rooms.in_effect(staying_times, own_hours).overlaps(wanted_times)
+                or free_rooms.effective_times(staying_times, own_hours).overlaps(wanted_times)
             ):
                 program = self._state.programs[allocation.faculty_id, allocation.program_id]
-                text = cut(f"room {room} is not free: {allocation.verb} {program}")
+                text = truncate_reason(f"room {room} is not free: {allocation.occupancy_phrase} {program}")
                 values = {"room": room, "program": program}
                 raise CorrectionRefused(commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_TAKEN, values))
         raise CorrectionRefused(commands.NOT_FREE, f"room {room} is not free: it is closed, or assigned twice")
 
-    def _no_other_room(self, failed_steps: Sequence[Step]) -> DetailedReason:
+    def _no_room_refusal(self, failed_steps: Sequence[Step]) -> DetailedReason:
         """Describe the first section without a room. If there are several, the value `sections` names them all."""
         step = failed_steps[0]
         requirements, old_room = (
-            replacement_fit(self._catalog, step),
+            replacement_requirements(self._catalog, step),
             step.preferred if step.move.room is None else step.move.room,
         )
         program = self._state.programs[step.section.key[0], step.section.stored.program_id]
@@ -434,7 +445,7 @@ class _Correction:
             f" with {requirements}" if str(requirements) else "",
             f" instead of {room}" if room else "",
         )
-        text = f"no other room{needs} is free{requirements.when} for {program}{instead_text}"
+        text = f"no other room{needs} is free{requirements.times_suffix} for {program}{instead_text}"
         values = {
             "program": program,
             "room": room,
@@ -442,10 +453,10 @@ class _Correction:
             "weeks": week_texts(requirements.weeks),
         }
         names = [
-            cut(section_name(self._state, key))
+            truncate_reason(section_name(self._state, key))
             for key in dict.fromkeys(failed_step.section.key for failed_step in failed_steps)
         ]
         if len(names) > 1:
             text += f"; {len(names)} sections have none: {', '.join(names)}"
             values["sections"] = names
-        return DetailedReason.of(cut(text), ReasonCode.NO_OTHER_ROOM, values)
+        return DetailedReason.of(truncate_reason(text), ReasonCode.NO_OTHER_ROOM, values)

@@ -9,14 +9,14 @@ from __future__ import annotations
 from es.machine import Accepted, Decision, ReadResult, Refused
 from projections.rooms import commands
 from projections.rooms.commands import Result
-from projections.rooms.decisions.field_validation import cut, term_reason
-from projections.rooms.decisions.results import invalid, not_activated_result
+from projections.rooms.decisions.field_validation import term_reason, truncate_reason
+from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED, ChangeDirectory
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.limits import Quotas
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
 from projections.rooms.state.write_model import WriteModel
@@ -37,7 +37,7 @@ def change_directory(state: WriteModel, quotas: Quotas, command: ChangeDirectory
         code, reason = error.args
         if code == commands.LIMIT_REACHED:
             return Refused(Result(transaction_id, commands.UNAVAILABLE, code, reason))
-        return ReadResult(invalid(transaction_id, code, cut(reason)))
+        return ReadResult(invalid_result(transaction_id, code, truncate_reason(reason)))
     success = Result(transaction_id, commands.ACCEPTED)
     if record is None:
         return ReadResult(success, state.directory.seq)
@@ -89,11 +89,11 @@ def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.Gra
     if count >= GRANTS_MAX[grant.kind]:
         reason = f"limit of {GRANTS_MAX[grant.kind]} {grant.kind}s reached; revoke those that are no longer used"
         raise _InvalidChange(commands.LIMIT_REACHED, reason)
-    _require_room_for_ids(directory, 1)
+    _check_grant_id_limit(directory, 1)
     return events.GrantCreated(grant._replace(scope=scope))
 
 
-def _require_room_for_ids(directory: Directory, count: int) -> None:
+def _check_grant_id_limit(directory: Directory, count: int) -> None:
     if count and len(directory.grants) + len(directory.revoked) + count > GRANTS_EVER_MAX:
         reason = f"lifetime limit of {GRANTS_EVER_MAX} grants reached; use an existing link, token or feed"
         raise _InvalidChange(commands.LIMIT_REACHED, reason)
@@ -112,19 +112,19 @@ def _redeem_link(directory: Directory, change: events.LinkRedeemed, now_us: int)
 
 def _revoke_grants(directory: Directory, change: events.GrantsRevoked) -> events.GrantsRevoked | None:
     grant_ids = tuple(grant_id for grant_id in dict.fromkeys(change.grant_ids) if grant_id not in directory.revoked)
-    _require_room_for_ids(directory, sum(grant_id not in directory.grants for grant_id in grant_ids))
+    _check_grant_id_limit(directory, sum(grant_id not in directory.grants for grant_id in grant_ids))
     return change._replace(grant_ids=grant_ids) if grant_ids else None
 
 
 def _add_faculties(state: WriteModel, quotas: Quotas, change: events.FacultiesAdded) -> events.FacultiesAdded | None:
     names = state.faculties | state.directory.faculties
-    ids = {spelling(name): faculty_id for faculty_id, name in names.items()}
+    ids = {normalize_name(name): faculty_id for faculty_id, name in names.items()}
     added = {}
     for faculty_id, name in change.faculties:
         if names.setdefault(faculty_id, name) != name:
             reason = f"the id {faculty_id} belongs to the faculty {names[faculty_id]}; choose another id"
             raise _InvalidChange(commands.CONFLICT, reason)
-        if (other_id := ids.setdefault(spelling(name), faculty_id)) != faculty_id:
+        if (other_id := ids.setdefault(normalize_name(name), faculty_id)) != faculty_id:
             raise _InvalidChange(commands.CONFLICT, f"the faculty {name} already has the id {other_id}; use that id")
         if faculty_id not in state.directory.faculties:
             added[faculty_id] = name

@@ -35,8 +35,8 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     WEEKS_RULE,
     Span,
-    are_hours,
-    are_weeks,
+    are_valid_hours,
+    are_valid_weeks,
 )
 from projections.rooms.domain.periods import ALL_WEEKS
 from projections.rooms.domain.requested_dates import overlapping_meeting
@@ -112,7 +112,7 @@ def name_on_wire(attribute: str) -> str:
     return next((name for name, english in _ENGLISH.items() if english == attribute), attribute)
 
 
-def spoken(field: str) -> str:
+def format_field_name(field: str) -> str:
     """Format a wire field name for a message, with its English name first: `labs (laboratorios)`."""
     english = _ENGLISH.get(field)
     return field if english is None else f"{english} ({field})"
@@ -120,20 +120,22 @@ def spoken(field: str) -> str:
 
 def bad_field_reason(field: str) -> str:
     """Return the error message for a field with an invalid value."""
-    return f"{spoken(field)} {_RULES.get(field, NAME_RULE)}"
+    return f"{format_field_name(field)} {_RULES.get(field, NAME_RULE)}"
 
 
 def bad_name_reason(field: str, value: str) -> str:
     """Return the error message for a field whose value is not a valid name."""
-    return f"{spoken(field)} {find_name_error(value)}"
+    return f"{format_field_name(field)} {find_name_error(value)}"
 
 
 def conflict_reason(fields: Iterable[str]) -> str:
     """Return the error message for a transaction id that was reused with different values in `fields`."""
-    return cut(f"this id was already used with different values for {', '.join(map(spoken, fields))}")
+    return truncate_reason(
+        f"this id was already used with different values for {', '.join(map(format_field_name, fields))}"
+    )
 
 
-def cut(sentence: str) -> str:
+def truncate_reason(sentence: str) -> str:
     """Truncate a message to the maximum length of a refusal's `reason`."""
     return sentence if len(sentence) <= TEXT_CHARS_MAX else f"{sentence[: TEXT_CHARS_MAX - 1]}…"
 
@@ -160,7 +162,7 @@ def is_text(value: str) -> bool:
     return value.isascii() or _SURROGATE.search(value) is None
 
 
-def bad_field(command: Reserve) -> str | None:
+def find_bad_field(command: Reserve) -> str | None:
     """Return the wire-format name of a request's first invalid field, or None if all are valid."""
     if not 0 <= command.classrooms <= ROOMS_PER_REQUEST_MAX or not (command.classrooms or command.labs):
         return "salones"
@@ -185,23 +187,23 @@ def bad_field(command: Reserve) -> str | None:
 
 def bad_requirements_field(requirements: Requirements) -> str | None:
     """Return the wire-format name of the first invalid field of a request's requirements, or None."""
-    if requirements.is_extended and (field := _bad_later_field(requirements)):
+    if requirements.has_extended_fields and (field := _bad_extended_field(requirements)):
         return field
     if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
     for field, labels in (("requiere", requirements.needs), ("prefiere", requirements.wishes)):
         if labels and (len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels))):
             return field
-    if not are_hours(requirements.hours):
+    if not are_valid_hours(requirements.hours):
         return "horario"
-    if not are_weeks(requirements.weeks) or (requirements.weeks and not requirements.hours):
+    if not are_valid_weeks(requirements.weeks) or (requirements.weeks and not requirements.hours):
         return "semanas"
     if requirements.also and (len(requirements.also) > FURTHER_NAMES_MAX or not all(map(is_name, requirements.also))):
         return "tambien"
     return None if not requirements.group or is_name(requirements.group) else "grupo"
 
 
-def _bad_later_field(requirements: Requirements) -> str | None:
+def _bad_extended_field(requirements: Requirements) -> str | None:
     for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=False):
         if value and name in _LATER_FIELD_CHECKS and not _LATER_FIELD_CHECKS[name](value):
             return name_on_wire(name)
@@ -242,7 +244,7 @@ def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
 
 def _is_schedule(schedule: Sequence[Span]) -> bool:
     times = [(start, end) for start, end, _ in schedule]
-    if len(times) > SCHEDULE_MAX or times != sorted(set(times)) or not all(map(are_hours, times)):
+    if len(times) > SCHEDULE_MAX or times != sorted(set(times)) or not all(map(are_valid_hours, times)):
         return False
     if len(schedule) == 1 and schedule[0][2] == 0:  # every meeting was cancelled
         return True

@@ -10,8 +10,8 @@ from projections.rooms.decisions.requested_changes import AffectedAllocation
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.meeting_times import SLOTS_A_DAY, Hours, Span, spans_of
 from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import Placement, coverage, unchanged_meetings, whole_meetings
-from projections.rooms.domain.requested_dates import outside
+from projections.rooms.domain.placements import Placement, times_by_overlap_count, unchanged_meetings, whole_meetings
+from projections.rooms.domain.requested_dates import spans_outside
 
 
 class MissingRoom(NamedTuple):
@@ -31,10 +31,10 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
     unchanged_times = unchanged_meetings(old_hours, new_hours)
     # The rooms of the meetings that change are the best guide for the new ones, unless no meeting changes.
     reference = whole_meetings(old_hours, section.scope)
-    if not scratch.in_effect(reference, old_hours):
+    if not scratch.effective_times(reference, old_hours):
         reference = old_times
     if not any(placement.times.overlaps(reference) for placement in section.original):
-        if times := new_times - section.untouched:
+        if times := new_times - section.untouched_meetings:
             granted_count = stored_request.classrooms + stored_request.labs + stored_request.mobile
             yield from (MissingRoom(None, times, room not in stored_request.classrooms) for room in granted_count)
         return
@@ -42,7 +42,7 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
     needed_times = defaultdict[Placement, Times](Times)
     inheriting = NEVER
     for new_meeting, old_meeting in (
-        _successors(old_hours, new_hours) if stored_request.fit.hours and section.fit.hours else ()
+        _pair_with_old_meetings(old_hours, new_hours) if stored_request.fit.hours and section.fit.hours else ()
     ):
         inheriting |= Times((new_meeting,))
         for placement in partial:
@@ -50,9 +50,9 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
                 [(*new_meeting[:2], new_meeting[2] & placement.times.weeks_during(*old_meeting))]
             )
     # Meetings that used to fall in a break take place if the request no longer skips breaks.
-    in_breaks = scratch.in_effect(new_times, new_hours) - scratch.in_effect(old_times, old_hours)
+    in_breaks = scratch.effective_times(new_times, new_hours) - scratch.effective_times(old_times, old_hours)
     partial.sort(key=lambda placement: -(placement.times & reference).slot_count)
-    levels = coverage(placement.times & reference for placement in partial)
+    levels = times_by_overlap_count(placement.times & reference for placement in partial)
     for placement, placed_times in zip(partial, levels, strict=False):
         placed_times |= union(other.times for other in partial) - reference
         needed_times[placement] |= ((new_times - unchanged_times) | (in_breaks - placed_times)) - inheriting
@@ -61,11 +61,11 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
             yield MissingRoom(placement.room, needed_times[placement], placement.as_lab)
 
 
-def _successors(old_hours: Hours, new_hours: Hours) -> Iterator[tuple[Span, tuple[int, int]]]:
+def _pair_with_old_meetings(old_hours: Hours, new_hours: Hours) -> Iterator[tuple[Span, tuple[int, int]]]:
     """Pair each new meeting with the start and end of the nearest meeting on the same date that it replaces."""
     unchanged_times = unchanged_meetings(old_hours, new_hours)
-    replaced_spans = outside(spans_of(old_hours), unchanged_times)
-    for start, end, weeks in outside(spans_of(new_hours), unchanged_times):
+    replaced_spans = spans_outside(spans_of(old_hours), unchanged_times)
+    for start, end, weeks in spans_outside(spans_of(new_hours), unchanged_times):
         same_day = [span for span in replaced_spans if span[0] // SLOTS_A_DAY == start // SLOTS_A_DAY]
         for old_start, old_end, old_weeks in sorted(same_day, key=lambda span: abs(span[0] - start)):
             if weeks & old_weeks:

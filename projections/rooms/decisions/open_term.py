@@ -13,19 +13,19 @@ from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import DetailedReason, OpenTerm, ReasonCode, Result, TermChangeResult
-from projections.rooms.decisions.field_validation import cut, term_reason
-from projections.rooms.decisions.quotas import QuotaRefusal, lack_for_list
+from projections.rooms.decisions.field_validation import term_reason, truncate_reason
+from projections.rooms.decisions.quotas import QuotaRefusal, find_exceeded_term_quota
 from projections.rooms.decisions.reserve import (
     DecisionSettings,
-    adopting,
     bad_name_result,
-    configured_dates,
-    invalid,
-    opening,
+    catalog_adoption_events,
+    configured_date_events,
+    invalid_result,
+    term_opening_events,
 )
 from projections.rooms.decisions.room_users import users_by_room, users_in_other_terms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
-from projections.rooms.domain.name_matching import perhaps_renamed, renamed
+from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import SAMPLES_REPLACED as SAMPLES_REPLACED
@@ -51,28 +51,28 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
         if not is_name(value) and not (field == "semester" and name in state.terms):
             return ReadResult(bad_name_result(transaction_id, field, value))
     try:
-        new_list = Catalog.listed(rooms)
+        new_list = Catalog.in_given_order(rooms)
     except CatalogInvalid as error:
-        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas: {error}")))
+        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(f"aulas: {error}")))
     reply = TermChangeResult(transaction_id, name)
-    previous_command = state.act(actor, request_id := request_id_of(transaction_id))
+    previous_command = state.find_admin_outcome(actor, request_id := request_id_of(transaction_id))
     if previous_command is not None:
         # Older versions sorted every list, so the id of the sorted list is also accepted.
         if previous_command.listed_id not in (new_list.catalog_id, Catalog.of(rooms).catalog_id):
             conflict_reason = "this id was already used with a different list of rooms"
-            return ReadResult(invalid(transaction_id, commands.CONFLICT, conflict_reason))
+            return ReadResult(invalid_result(transaction_id, commands.CONFLICT, conflict_reason))
         return ReadResult(reply, previous_command.seq)
     if name in state.closed_terms:
         closed_reason = term_reason("the term (semester)", name, "is closed")
-        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed_reason))
+        return ReadResult(invalid_result(transaction_id, commands.TERM_CLOSED, closed_reason))
     if (term := state.terms.get(name)) is not None:
         return _replace_room_list(state, settings, command, term, new_list)
-    new_term = Term(name, state.terms_ever + 1, new_list)
-    new_events = opening(state, new_term, actor, request_id)
-    refusal = lack_for_list(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
+    new_term = Term(name, state.opened_term_count + 1, new_list)
+    new_events = term_opening_events(state, new_term, actor, request_id)
+    refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    date_events = configured_dates(settings, new_term, request_id)
+    date_events = configured_date_events(settings, new_term, request_id)
     # The receipt is that of `TermOpened`, which a retry also gets.
     return Accepted([*new_events, *date_events], reply, reports=-1 - len(date_events))
 
@@ -83,11 +83,13 @@ def _replace_room_list(
     transaction_id, name, _, actor, renames, keeps_allocations = all_fields(command)[:6]
     request_id, reply = request_id_of(transaction_id), TermChangeResult(transaction_id, name)
     # Requests and closures refer to rooms by position, so only a term without them can take the list as it is.
-    names = {} if term.is_untouched else renamed(term.catalog, new_list, renames)
+    names = {} if term.is_unused else find_renamed_rooms(term.catalog, new_list, renames)
     try:
-        catalog = new_list if term.is_untouched else term.catalog.relisted(new_list, names)
+        catalog = new_list if term.is_unused else term.catalog.with_room_list(new_list, names)
     except CatalogInvalid as error:
-        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
+        return ReadResult(
+            invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(f"aulas plus earlier rooms: {error}"))
+        )
     if catalog.catalog_id == term.catalog.catalog_id:
         return ReadResult(reply)
     affected_allocations = list(_affected_allocations(state, term, catalog))
@@ -104,10 +106,13 @@ def _replace_room_list(
         return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
     positions = tuple(sorted(map(term.catalog.ids.index, names)))
     if (collision := _rename_collision_reason(state, term, catalog, positions)) is not None:
-        return ReadResult(invalid(transaction_id, commands.NOT_FREE, collision))
+        return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, collision))
     relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
-    new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted_event, actor, request_id)]
-    refusal = lack_for_list(state, settings.bounds, is_new_term=False, is_new_list=len(new_events) > 1)
+    new_events = [
+        *catalog_adoption_events(state, catalog, actor, request_id),
+        event_of(relisted_event, actor, request_id),
+    ]
+    refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=False, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     return Accepted([*release_events, *new_events], reply)
@@ -126,7 +131,9 @@ def _rename_collision_reason(
             if (user.transaction or other.transaction) and user.times.overlaps(other.times):
                 day = term.calendar.occurrences(user.times & other.times)[0].day
                 old_id, new_id = term.catalog.ids[room], catalog.ids[room]
-                return cut(f"cannot rename room {old_id} to {new_id}: term {other.term.name} also uses that on {day}")
+                return truncate_reason(
+                    f"cannot rename room {old_id} to {new_id}: term {other.term.name} also uses that on {day}"
+                )
     return None
 
 
@@ -137,7 +144,7 @@ def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> It
     """
     for allocation in state.allocations(term):
         for position in allocation.positions:
-            if not catalog.has_still(position, term.catalog):
+            if not catalog.has_unchanged_room(position, term.catalog):
                 yield allocation, position
                 break
 
@@ -152,10 +159,12 @@ def _room_in_use_reason(
 ) -> DetailedReason:
     """Return the refusal for an occupied room that the new list removes or changes, suggesting a possible rename."""
     room = term.catalog.ids[position]
-    new_id = perhaps_renamed(term.catalog, new_list, names, [room]).get(room)
+    new_id = guess_renamed_rooms(term.catalog, new_list, names, [room]).get(room)
     question = "" if new_id is None else f". Is {new_id} the room {room}?"
     program = _program_name(state, allocation)
-    text = cut(f"room {room} must stay as it is in the list: {allocation.verb} {program}{question}")
+    text = truncate_reason(
+        f"room {room} must stay as it is in the list: {allocation.occupancy_phrase} {program}{question}"
+    )
     return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
@@ -169,7 +178,7 @@ def _sample_refusal(
     for allocation, position in affected_allocations:
         if allocation.is_held:
             reason = f"sample room {term.catalog.ids[position]} is held for {_program_name(state, allocation)}"
-            return QuotaRefusal(commands.BUSY, cut(f"{reason}; try again when that proposal has ended"))
+            return QuotaRefusal(commands.BUSY, truncate_reason(f"{reason}; try again when that proposal has ended"))
     if len(msgpack.packb(release_events)) > _RELEASED_BYTES_MAX:
         return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None

@@ -10,24 +10,24 @@ from itertools import accumulate
 
 from projections.rooms import commands
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Reserve, Result
-from projections.rooms.decisions.field_validation import cut, term_reason
+from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, positions_in
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
-from projections.rooms.domain.name_matching import spelling, term_spelling
+from projections.rooms.domain.name_matching import normalize_name, normalize_term_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.events import fit_of
-from projections.rooms.policies.best_fit import index_of, suited
+from projections.rooms.events import recorded_requirements_of
+from projections.rooms.policies.best_fit import catalog_index, rooms_suitable_for
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
 
-def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | None:
+def find_likely_mistake(state: WriteModel, command: Reserve, term: Term | None) -> Result | None:
     """Return a refusal if the request looks like a mistake, otherwise None. `term` is None if it is not open yet."""
     if term is None:
-        normalized_name = term_spelling(command.term)
+        normalized_name = normalize_term_name(command.term)
         similar_term = next(
-            (term_name for term_name in state.terms if term_spelling(term_name) == normalized_name), None
+            (term_name for term_name in state.terms if normalize_term_name(term_name) == normalized_name), None
         )
         if similar_term is None:
             return None
@@ -41,7 +41,7 @@ def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | 
 
 
 def _refusal(command: Reserve, code: str, reason: str, known: str) -> Result:
-    return Result(command.transaction_id, commands.INVALID, code, cut(reason), known=known)
+    return Result(command.transaction_id, commands.INVALID, code, truncate_reason(reason), known=known)
 
 
 def _latest_request(
@@ -50,41 +50,45 @@ def _latest_request(
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     latest_request, latest_seq = None, 0
-    for (_, request_id), outcome in state.confirmed(term, command.faculty_id):
+    for (_, request_id), outcome in state.confirmed_outcomes(term, command.faculty_id):
         if outcome.program_id == command.program_id and outcome.seq > latest_seq:
             latest_seq = outcome.seq
             latest_request = (
                 transaction_id_of(request_id),
                 (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
             )
-    for hold in state.holds.of_term(term):
+    for hold in state.holds.holds_in_term(term):
         reserved_event = hold.reserved
         if (reserved_event.faculty_id, reserved_event.program_id) == program and hold.seq > latest_seq:
             latest_seq = hold.seq
             latest_request = (
                 transaction_id_of(hold.request_id),
-                (reserved_event.asked_classrooms, reserved_event.asked_labs, (fit_of(reserved_event) or ANY).identity),
+                (
+                    reserved_event.asked_classrooms,
+                    reserved_event.asked_labs,
+                    (recorded_requirements_of(reserved_event) or ANY).identity,
+                ),
             )
     return latest_request
 
 
-def no_such_room(catalog: Catalog, classrooms: int, labs: int, fit: Requirements) -> str | None:
+def why_no_room_fits(catalog: Catalog, classrooms: int, labs: int, fit: Requirements) -> str | None:
     """Return the reason why no room, free or not, meets the requirements, or None if one does.
 
     The reason names the closest match. A classroom may serve as a lab (requirement A7).
     """
-    index = index_of(catalog)
+    index = catalog_index(catalog)
     for label in (*fit.needs, *fit.wishes):
-        if spelling(label) not in index.labelled:
+        if normalize_name(label) not in index.labelled:
             return _unknown_label_reason(catalog, label)
-    suitable_rooms = suited(catalog, fit)
+    suitable_rooms = rooms_suitable_for(catalog, fit)
     if classrooms and not suitable_rooms & ~index.labs:
         return _nearest_match_reason(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit)
     return _nearest_match_reason(catalog, LAB, index.everywhere.rooms, fit) if labs and not suitable_rooms else None
 
 
 def _unknown_label_reason(catalog: Catalog, label: str) -> str:
-    labels = sorted({spelling(name): name for room in catalog.offered for name in room.labels}.values())
+    labels = sorted({normalize_name(name): name for room in catalog.current_rooms for name in room.labels}.values())
     if not labels:
         return term_reason("no room has the label", label, "in this term; its rooms have no labels")
     # A catalog can have thousands of labels, so the reply lists only the first ones.
@@ -95,12 +99,12 @@ def _unknown_label_reason(catalog: Catalog, label: str) -> str:
 
 
 def _nearest_match_reason(catalog: Catalog, kind: str, room_mask: int, requirements: Requirements) -> str:
-    labelled_rooms = suited(catalog, requirements._replace(seats=0)) & room_mask
+    labelled_rooms = rooms_suitable_for(catalog, requirements._replace(seats=0)) & room_mask
     if not labelled_rooms:
-        return cut(f"no {kind} has {requirements._replace(seats=0)}")
+        return truncate_reason(f"no {kind} has {requirements._replace(seats=0)}")
     largest_capacity = max(catalog.rooms[position].seats for position in positions_in(labelled_rooms))
     description = f"{kind} with {requirements._replace(seats=0)}" if requirements.needs else kind
     if not largest_capacity:
-        return cut(f"no {description} has {requirements.seats} seats; the room list gives no capacities")
-    text = cut(f"no {description} has {requirements.seats} seats; the largest has {largest_capacity}")
+        return truncate_reason(f"no {description} has {requirements.seats} seats; the room list gives no capacities")
+    text = truncate_reason(f"no {description} has {requirements.seats} seats; the largest has {largest_capacity}")
     return DetailedReason.of(text, ReasonCode.TOO_FEW_SEATS, {"seats": requirements.seats, "largest": largest_capacity})

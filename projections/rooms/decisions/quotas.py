@@ -67,7 +67,7 @@ _ACTIVE_PROGRAMS: Final = QuotaRefusal(
 )
 
 
-def too_many_programs(bounds: Quotas) -> QuotaRefusal:
+def program_quota_refusal(bounds: Quotas) -> QuotaRefusal:
     """Return the refusal for a faculty that has too many programs in open terms."""
     return QuotaRefusal(
         LIMIT_REACHED,
@@ -76,7 +76,7 @@ def too_many_programs(bounds: Quotas) -> QuotaRefusal:
     )
 
 
-def lack_for(
+def find_exceeded_quota(
     state: WriteModel, bounds: Quotas, catalog_id: str, command: Reserve, term: Term | None, is_known: bool
 ) -> QuotaRefusal | None:
     """Return the refusal if a new transaction would exceed a quota, otherwise None.
@@ -100,23 +100,27 @@ def lack_for(
         return refusal
     if not program.transactions:  # this request makes the program active
         if faculty.active_programs >= bounds.programs_per_faculty_max:
-            return too_many_programs(bounds)
+            return program_quota_refusal(bounds)
         if state.shares.active_programs + faculty.active_programs >= bounds.programs_max:
             return _ACTIVE_PROGRAMS
     return None if is_known else _check_name_quotas(state, bounds, command.faculty_id, faculty)
 
 
-def lack_for_list(state: WriteModel, bounds: Quotas, *, is_new_term: bool, is_new_list: bool) -> QuotaRefusal | None:
+def find_exceeded_term_quota(
+    state: WriteModel, bounds: Quotas, *, is_new_term: bool, is_new_list: bool
+) -> QuotaRefusal | None:
     """Return the refusal if an operator's command would exceed a quota, otherwise None.
 
     An operator's commands do not count against any faculty's share of a quota.
     """
-    terms_full = len(state.terms) >= bounds.open_terms_max or state.terms_ever >= bounds.terms_ever_max
+    terms_full = len(state.terms) >= bounds.open_terms_max or state.opened_term_count >= bounds.terms_ever_max
     lists_full = len(state.catalogs) >= CATALOGS_MAX or len(state.sessions) >= bounds.transactions_max
     return _LISTS if (is_new_term and terms_full) or (is_new_list and lists_full) else None
 
 
-def lack_for_correction(state: WriteModel, bounds: Quotas, actor: str, corrected: Corrected) -> QuotaRefusal | None:
+def find_exceeded_correction_quota(
+    state: WriteModel, bounds: Quotas, actor: str, corrected: Corrected
+) -> QuotaRefusal | None:
     """Return the refusal if a faculty's correction would exceed its share of the transaction quota, otherwise None.
 
     Each correction is stored to answer retries. Releasing rooms for the whole term is always allowed, because it cannot
@@ -133,7 +137,7 @@ def _check_term_quotas(
 ) -> QuotaRefusal | None:
     if len(state.terms) + faculty.open_terms + program.open_terms >= quotas.open_terms_max:
         return _OPEN_TERMS
-    if state.terms_ever + faculty.terms_ever + program.terms_ever >= quotas.terms_ever_max:
+    if state.opened_term_count + faculty.terms_ever + program.terms_ever >= quotas.terms_ever_max:
         return _TERMS_EVER
     if catalog_id not in state.catalogs and len(state.catalogs) >= CATALOGS_MAX:
         return _CATALOGS

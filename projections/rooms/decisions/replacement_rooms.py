@@ -13,7 +13,7 @@ from projections.rooms.domain.meeting_times import each_week, spans_of
 from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times
 from projections.rooms.domain.placements import Move
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.policies.best_fit import available, best_fit
+from projections.rooms.policies.best_fit import available_rooms, best_fit
 
 DATE_SEARCHES_MAX: Final = 5_000
 """Maximum number of single dates for which one correction seeks a room.
@@ -30,8 +30,8 @@ class ReplacementSearch:
     """
 
     def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool) -> None:
-        self._catalog, self._scratch, self._may_split = catalog, scratch, may_split
-        self._date_searches = 0
+        self._catalog, self._scratch_occupancy, self._may_split_rooms = catalog, scratch, may_split
+        self._date_search_count = 0
         self._steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._steps if not step.section.is_amended)
         self._excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
@@ -46,14 +46,14 @@ class ReplacementSearch:
             if step.is_optional:
                 self._move_to_larger_room(step)
                 continue
-            step.result = list(self._place(step))
+            step.result = list(self._find_rooms_for(step))
             if any(move.to is None for move in step.result):
                 failed_steps.append(step)
         return failed_steps
 
     def _search_order(self, step: Step) -> tuple[bool, int]:
-        candidates = available(
-            self._catalog, self._free_rooms(step, step.move.times), replacement_fit(self._catalog, step)
+        candidates = available_rooms(
+            self._catalog, self._free_rooms(step, step.move.times), replacement_requirements(self._catalog, step)
         )
         return step.is_optional, candidates.bit_count()
 
@@ -62,17 +62,19 @@ class ReplacementSearch:
         room, _, times, _ = step.move
         assert room is not None
         rooms, hours = self._catalog.bits[room], step.section.fit.times
-        self._scratch.leave_during(rooms, times, hours)  # the larger room may be a joined room that contains this one
-        if (new_room := self._take(step, times, None)) is None:
-            self._scratch.take_during(rooms, times, hours)
+        self._scratch_occupancy.vacate_during(
+            rooms, times, hours
+        )  # the larger room may be a joined room that contains this one
+        if (new_room := self._take_best_room(step, times, None)) is None:
+            self._scratch_occupancy.take_during(rooms, times, hours)
         else:
             step.result = [step.move._replace(to=new_room)]
 
-    def _place(self, step: Step) -> Iterator[Move]:
+    def _find_rooms_for(self, step: Step) -> Iterator[Move]:
         """Try one room for all meetings, then one for each weekly meeting, then one for each date."""
         move = step.move
-        new_room = self._take(step, move.times, step.preferred)
-        if new_room is not None or not self._may_split:
+        new_room = self._take_best_room(step, move.times, step.preferred)
+        if new_room is not None or not self._may_split_rooms:
             yield move._replace(to=new_room)
             return
         preferred_room = step.preferred
@@ -80,26 +82,26 @@ class ReplacementSearch:
             meeting = move.times & Times((span,))
             if not meeting:
                 continue
-            if (new_room := self._take(step, meeting, preferred_room)) is None:
+            if (new_room := self._take_best_room(step, meeting, preferred_room)) is None:
                 yield from self._place_by_date(step, meeting)
             else:
                 preferred_room = new_room if step.preferred is None else preferred_room
                 yield move._replace(to=new_room, times=meeting)
 
     def _place_by_date(self, step: Step, meeting: Times) -> Iterator[Move]:
-        dates = self._scratch.in_effect(meeting, step.section.fit.times)
+        dates = self._scratch_occupancy.effective_times(meeting, step.section.fit.times)
         if len(dates.spans) == 1 and not self._has_candidates(step, dates.spans[0]):
             yield step.move._replace(to=None, times=meeting)
             return
         weeks = dates.weeks_during(meeting.spans[0][0], meeting.spans[-1][1])
-        self._date_searches += weeks.bit_count()
-        if self._date_searches > DATE_SEARCHES_MAX:
+        self._date_search_count += weeks.bit_count()
+        if self._date_search_count > DATE_SEARCHES_MAX:
             advice = "correct fewer rooms, sections or dates at a time"
             raise CorrectionRefused(commands.BAD_FIELD, f"too many meetings need a room date by date; {advice}")
         preferred_room, new_room, remaining_times = step.preferred, None, meeting
         for week in each_week(weeks):
             times = meeting.on_days((week,) * 7)
-            new_room, remaining_times = self._take(step, times, preferred_room), remaining_times - times
+            new_room, remaining_times = self._take_best_room(step, times, preferred_room), remaining_times - times
             preferred_room = new_room if step.preferred is None and new_room is not None else preferred_room
             yield step.move._replace(to=new_room, times=times)
         if remaining_times:  # breaks and weeks outside the term, which matter only if the calendar changes
@@ -107,44 +109,44 @@ class ReplacementSearch:
 
     def _has_candidates(self, step: Step, dates: Span) -> bool:
         """Return whether a room might be free on one of these dates. This is much cheaper than trying each."""
-        catalog, timetable = self._catalog, self._scratch.timetable
+        catalog, timetable = self._catalog, self._scratch_occupancy.timetable
         free_rooms = self._allowed_rooms(
-            step, (self._scratch.free | timetable.rooms) & ~timetable.taken_throughout(dates)
+            step, (self._scratch_occupancy.free | timetable.rooms) & ~timetable.taken_throughout(dates)
         )
         is_preferred_free = step.preferred is not None and not catalog.bits[step.preferred] & ~free_rooms
-        return is_preferred_free or bool(available(catalog, free_rooms, replacement_fit(catalog, step)))
+        return is_preferred_free or bool(available_rooms(catalog, free_rooms, replacement_requirements(catalog, step)))
 
     def _free_rooms(self, step: Step, times: Times) -> int:
-        return self._allowed_rooms(step, self._scratch.free_during(times, step.section.fit.times))
+        return self._allowed_rooms(step, self._scratch_occupancy.free_during(times, step.section.fit.times))
 
     def _allowed_rooms(self, step: Step, room_mask: int) -> int:
         free_rooms = room_mask & ~self._excluded_rooms
-        allowed_rooms = self._catalog.open_to(step.section.key[0])
+        allowed_rooms = self._catalog.rooms_open_to(step.section.key[0])
         return free_rooms & (
             allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]
         )
 
-    def _take(self, step: Step, times: Times, preferred_room: int | None) -> int | None:
+    def _take_best_room(self, step: Step, times: Times, preferred_room: int | None) -> int | None:
         """Take the preferred room if it is free, unless it is too small and a larger one is free; else the best."""
         catalog, free_rooms, as_lab = self._catalog, self._free_rooms(step, times), step.move.as_lab
-        requirements = replacement_fit(catalog, step)
+        requirements = replacement_requirements(catalog, step)
         new_room = (
             preferred_room if preferred_room is not None and not catalog.bits[preferred_room] & ~free_rooms else None
         )
         if new_room is not None and step.section.rooms_without_new_features(catalog) >> new_room & 1:
             new_room = None
         if new_room is None or catalog.rooms[new_room].seats < requirements.seats:
-            free_rooms &= catalog.open_to(step.section.key[0])
+            free_rooms &= catalog.rooms_open_to(step.section.key[0])
             if (
                 selection := best_fit(catalog, free_rooms, int(not as_lab), int(as_lab), False, requirements)
             ) is not None:
                 [new_room] = (position for rooms in selection for position in rooms)
         if new_room is not None:
-            self._scratch.take_during(catalog.bits[new_room], times, step.section.fit.times)
+            self._scratch_occupancy.take_during(catalog.bits[new_room], times, step.section.fit.times)
         return new_room
 
 
-def replacement_fit(catalog: Catalog, step: Step) -> Requirements:
+def replacement_requirements(catalog: Catalog, step: Step) -> Requirements:
     """Return the requirements for a replacement room. If the request had none, require the old room's capacity."""
     requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
     if requirements.earlier_seats:

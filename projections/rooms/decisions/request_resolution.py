@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result
-from projections.rooms.decisions.field_validation import cut
+from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.events import Reserved
 from projections.rooms.state.outcomes import TransactionOutcome
@@ -23,7 +23,7 @@ def resolve_request(state: WriteModel, command: Reserve, first: Reserved | Trans
     """Return the request with the term and program id that the log uses. `first` is the request that it retries."""
     if command.default_term:
         # A retry keeps its first term, even if the current term has changed since.
-        term = state.directory.current_term if first is None else state.term_numbered(first.term).name
+        term = state.directory.current_term if first is None else state.term_by_number(first.term).name
         if term is not None and term != command.term:
             command = command._replace(term=term)
     program_id = _resolve_program(state, command, first)
@@ -65,8 +65,8 @@ def find_similar_program(state: WriteModel, command: Reserve) -> Result | None:
     known_ids = state.program_ids.get(command.faculty_id, {})
     if command.program in known_ids:
         return None
-    similar_name = next(iter(SimilarNameIndex(known_ids).alike(command.program)), None)
+    similar_name = next(iter(SimilarNameIndex(known_ids).similar_names(command.program)), None)
     if similar_name is None:
         return None
-    reason = cut(f"the existing program {similar_name} has a name similar to {command.program}")
+    reason = truncate_reason(f"the existing program {similar_name} has a name similar to {command.program}")
     return Result(command.transaction_id, INVALID, SIMILAR_NAME, reason, known=similar_name)

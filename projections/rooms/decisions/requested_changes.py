@@ -8,7 +8,7 @@ from typing import Final
 
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
-from projections.rooms.decisions.amendments import amended
+from projections.rooms.decisions.amendments import apply_amendment
 from projections.rooms.decisions.field_validation import bad_field_reason, bad_requirements_field
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
@@ -19,19 +19,25 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, PERIODS_MAX, Period,
 from projections.rooms.domain.placements import (
     Move,
     Placements,
-    coverage,
+    apply_moves,
     move_during,
-    moved,
-    rescheduled,
+    reschedule_placements,
+    times_by_overlap_count,
     unchanged_meetings,
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, occupied, requested_times
+from projections.rooms.domain.term_calendar import (
+    InvalidDates,
+    TermCalendar,
+    is_weekly,
+    requested_times,
+    times_within_term,
+)
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import is_operator
-from projections.rooms.policies.best_fit import suited
+from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
@@ -67,7 +73,7 @@ class AffectedAllocation:
     """The times at which the requested changes vacate each room."""
     boundaries: set[int] = field(default_factory=set)
     levels: list[Times] | None = None
-    """The `coverage` of `placements`, once it has been needed."""
+    """The `times_by_overlap_count` of `placements`, once it has been needed."""
     scope: Times = ALWAYS
     """The times to which the correction applies for this allocation."""
     calendar: TermCalendar | None = None
@@ -78,7 +84,7 @@ class AffectedAllocation:
         return self.fit.times != self.stored.fit.times
 
     @property
-    def untouched(self) -> Times:
+    def untouched_meetings(self) -> Times:
         """The meetings outside the correction's scope, such as past ones, which an amendment must leave alone."""
         if self.scope == ALWAYS:
             return NEVER
@@ -91,16 +97,16 @@ class AffectedAllocation:
     def rooms_without_new_features(self, catalog: Catalog) -> int:
         """Return the rooms that lack a feature that the amendment adds. Other features may have been waived."""
         new_needs = tuple(need for need in self.fit.needs if need not in self.stored.fit.needs)
-        return ~suited(catalog, Requirements(needs=new_needs)) if new_needs else 0
+        return ~rooms_suitable_for(catalog, Requirements(needs=new_needs)) if new_needs else 0
 
-    def extends(self, room: int, times: Times) -> bool:
+    def gains_room_time(self, room: int, times: Times) -> bool:
         """Return whether having `room` at `times` is more than the section had before the correction."""
         original_times = next((placement.times for placement in self.original if placement.room == room), NEVER)
         return bool(times - original_times) or (is_weekly(self.stored.hours) and not is_weekly(self.fit.times))
 
-    def staying(self) -> Placements:
+    def unmoved_placements(self) -> Placements:
         """Return the placements that no step moves."""
-        return moved(self.placements, [step.move._replace(to=None) for step in self.steps])
+        return apply_moves(self.placements, [step.move._replace(to=None) for step in self.steps])
 
 
 @dataclass(slots=True, eq=False)
@@ -159,7 +165,7 @@ def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
     if not any(weeks for _, weeks in command.at):  # hours alone name no dates, so the default applies
         scope = _date_scope(term, command._replace(at=None))
     times &= scope.times
-    if calendar is not None and not command.exact and not occupied(calendar, times):
+    if calendar is not None and not command.exact and not times_within_term(calendar, times):
         message = f"at (cuando) has no date within the term, {calendar.first} to {calendar.last}"
         raise CorrectionRefused(commands.BAD_FIELD, message)
     return scope._replace(times=times, is_default=False)
@@ -189,7 +195,7 @@ class RequestedChanges:
         scope, calendar, catalog = self._date_scope, self._term.calendar, self._term.catalog
         if scope.now is None or calendar is None or not self._command.closes:
             return scope.times
-        remaining_times = scope.after(scope.now.end, calendar).times
+        remaining_times = scope.from_minute(scope.now.end, calendar).times
         rooms = catalog.mask(position_of(catalog, room) for room in self._command.closes)
         earlier_today = (scope.times - remaining_times) & calendar.days(scope.now.day)
         was_in_use = rooms & ~FreeRooms(self._term).free_in_term(earlier_today, ())
@@ -202,22 +208,22 @@ class RequestedChanges:
     def may_take(self, section: AffectedAllocation, room: int) -> bool:
         """Return whether the sender may give a section this room. A faculty cannot use rooms reserved for others."""
         catalog = self._term.catalog
-        return is_operator(self._command.actor) or not catalog.bits[room] & ~catalog.open_to(section.key[0])
+        return is_operator(self._command.actor) or not catalog.bits[room] & ~catalog.rooms_open_to(section.key[0])
 
     def check_allowed(self, section: AffectedAllocation, room: int) -> None:
         if not self.may_take(section, room):
             message = f"room {self._term.catalog.ids[room]} is kept for other faculties"
             raise CorrectionRefused(commands.FORBIDDEN, message)
 
-    def _section(self, faculty_id: int, transaction_id: str, room: str = "") -> AffectedAllocation:
+    def _affected_allocation(self, faculty_id: int, transaction_id: str, room: str = "") -> AffectedAllocation:
         key = faculty_id, request_id_of(transaction_id)
         if key in self.sections:
             return self.sections[key]
-        outcome, term = self._state.finished(*key), self._term
+        outcome, term = self._state.find_outcome(*key), self._term
         if outcome is None or outcome.ending != outcomes.CONFIRMED or outcome.term != term.number:
             message = f"no confirmed allocation {transaction_id} of faculty {faculty_id} is known in this term"
             if outcome is not None and outcome.term != term.number:
-                message += f"; it belongs to term {self._state.term_numbered(outcome.term).name}"
+                message += f"; it belongs to term {self._state.term_by_number(outcome.term).name}"
             raise CorrectionRefused(commands.UNKNOWN_TRANSACTION, message)
         label = f"transaction {transaction_id} of faculty {faculty_id}"
         if outcome.released_seq:
@@ -239,7 +245,7 @@ class RequestedChanges:
         return self.sections[key]
 
     def _add_amendment(self, amendment: Amendment) -> None:
-        section = self._section(amendment.faculty_id, amendment.transaction_id)
+        section = self._affected_allocation(amendment.faculty_id, amendment.transaction_id)
         if section.is_amended or not (amendment.values or amendment.cancels or amendment.restores):
             rule = "must name each transaction once, with a value to change"
             raise CorrectionRefused(commands.BAD_FIELD, f"amendments (necesita) {rule}")
@@ -252,7 +258,7 @@ class RequestedChanges:
             _check_values(section.fit._replace(**amendment.values | {"details": ()}))
             _check_values(Requirements(dates=amendment.restores))
             try:
-                requirements = self._amended(section.fit, amendment)
+                requirements = self._amended_requirements(section.fit, amendment)
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
@@ -261,33 +267,35 @@ class RequestedChanges:
                 raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
             requirements = requirements._replace(series=())
         _check_values(requirements)
-        section.placements = rescheduled(section.placements, section.fit.times, requirements.times)
+        section.placements = reschedule_placements(section.placements, section.fit.times, requirements.times)
         section.fit, section.is_amended, section.sets_seats = requirements, True, amendment.seats is not None
         is_checked = section.is_rescheduled and not self._command.exact
         if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
             message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
             raise CorrectionRefused(commands.BAD_FIELD, message)
 
-    def _amended(self, old: Requirements, amendment: Amendment) -> Requirements:
+    def _amended_requirements(self, old: Requirements, amendment: Amendment) -> Requirements:
         default_scope, calendar = self._date_scope, self._term.calendar
         scope = default_scope.for_request(old, calendar)
-        new = amended(old, amendment, scope, calendar)
+        new = apply_amendment(old, amendment, scope, calendar)
         # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
         # and a last day may leave only meetings in breaks, which then take place.
         if old.hours and (amendment.hours or amendment.last):
             new_scope = default_scope.for_request(new, calendar)
             if scope.times - new_scope.times:
-                return amended(old, amendment, new_scope._replace(times=new_scope.times & scope.times), calendar)
+                return apply_amendment(
+                    old, amendment, new_scope._replace(times=new_scope.times & scope.times), calendar
+                )
         return new
 
     def _add_change(self, change: PlacementChange) -> None:
         catalog, command = self._term.catalog, self._command
-        section = self._section(change.faculty_id, change.transaction_id, change.room)
+        section = self._affected_allocation(change.faculty_id, change.transaction_id, change.room)
         if section.is_amended and not command.exact:
             raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} cannot be both amended and moved")
         if not change.room and change.to == "":
             raise CorrectionRefused(commands.BAD_FIELD, "a change (cambios) needs an old room (de) or a new one (a)")
-        move = self._departure(section, change)
+        move = self._move_out_of_room(section, change)
         if change.to:
             move = move._replace(to=(destination := position_of(catalog, change.to)))
             if change.room and not move.as_lab and catalog.rooms[destination].kind == LAB:
@@ -302,13 +310,13 @@ class RequestedChanges:
         is_limited = (command.at is not None or section.scope != ALWAYS) and not (
             change.hours or change.weeks or command.exact
         )
-        if is_limited and not occupied(self._term.calendar, move.times, is_weekly(section.fit.times)):
+        if is_limited and not times_within_term(self._term.calendar, move.times, is_weekly(section.fit.times)):
             if change.to is None:
                 return  # the section does not meet on these dates, so it needs no other room
             raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} does not meet on these dates")
         self.add(Step(section, move, is_open=change.to is None))
 
-    def _departure(self, section: AffectedAllocation, change: PlacementChange) -> Move:
+    def _move_out_of_room(self, section: AffectedAllocation, change: PlacementChange) -> Move:
         """Return a change's move without its new room, unless the section is not where the change expects it."""
         period, hours = Period(change.hours, change.weeks), section.fit.times
         if any(period) and not period.is_valid:
@@ -321,7 +329,9 @@ class RequestedChanges:
         move = move_during(section.placements, hours, room, None, scope)
         requested_meetings = move_during(section.placements, hours, None, None, scope).times
         if room is None and not any(period):
-            section.levels = section.levels or coverage(placement.times for placement in section.placements)
+            section.levels = section.levels or times_by_overlap_count(
+                placement.times for placement in section.placements
+            )
             move = move._replace(times=requested_meetings - _times_with_rooms(section.levels, _granted_count(section)))
         if not move.times or (any(period) and move.times != requested_meetings):
             time_text = "now" if scope == ALWAYS else "at these times now"
@@ -334,14 +344,14 @@ class RequestedChanges:
         additions = [step for step in section.steps if step.move.room is None]
         if not additions:
             return
-        rooms = [(placement.times, placement.as_lab) for placement in section.staying()]
+        rooms = [(placement.times, placement.as_lab) for placement in section.unmoved_placements()]
         rooms += [
             (step.move.times, step.move.as_lab) for step in section.steps
             if step.move.room is not None and (step.is_open or step.move.to is not None)
         ]  # fmt: skip
         classrooms = len(section.stored.classrooms)
-        levels = coverage(placed_times for placed_times, _ in rooms)
-        classroom_levels = coverage(placed_times for placed_times, as_lab in rooms if not as_lab)
+        levels = times_by_overlap_count(placed_times for placed_times, _ in rooms)
+        classroom_levels = times_by_overlap_count(placed_times for placed_times, as_lab in rooms if not as_lab)
         for step in additions:
             _, destination, times, _ = step.move
             if _times_with_rooms(levels, _granted_count(section)) & times:
@@ -352,8 +362,8 @@ class RequestedChanges:
             times_with_all_classrooms = _times_with_rooms(classroom_levels, classrooms)
             as_lab = is_lab or times_with_all_classrooms.overlaps(times)
             step.move = step.move._replace(as_lab=as_lab)
-            levels = coverage([times], levels)
-            classroom_levels = classroom_levels if as_lab else coverage([times], classroom_levels)
+            levels = times_by_overlap_count([times], levels)
+            classroom_levels = classroom_levels if as_lab else times_by_overlap_count([times], classroom_levels)
 
 
 def _check_values(requirements: Requirements) -> None:
@@ -370,5 +380,5 @@ def _granted_count(section: AffectedAllocation) -> int:
 
 
 def _times_with_rooms(levels: list[Times], room_count: int) -> Times:
-    """Return the times with at least this many rooms, given the result of `coverage`."""
+    """Return the times with at least this many rooms, given the result of `times_by_overlap_count`."""
     return [ALWAYS, *levels][room_count] if room_count <= len(levels) else NEVER

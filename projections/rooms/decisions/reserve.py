@@ -16,13 +16,13 @@ from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.decisions.field_validation import (
-    bad_field,
-    cut,
+    find_bad_field,
     is_text,
     term_reason,
+    truncate_reason,
 )
-from projections.rooms.decisions.prechecks import no_such_room, slip_in
-from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
+from projections.rooms.decisions.prechecks import find_likely_mistake, why_no_room_fits
+from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, find_exceeded_quota
 from projections.rooms.decisions.request_resolution import find_similar_program, resolve_request
 from projections.rooms.decisions.results import (
     accepted_result,
@@ -34,20 +34,20 @@ from projections.rooms.decisions.results import (
 )
 from projections.rooms.decisions.results import bad_field_result as bad_field_result
 from projections.rooms.decisions.results import bad_name_result as bad_name_result
-from projections.rooms.decisions.results import expiry_of as expiry_of
-from projections.rooms.decisions.results import invalid as invalid
-from projections.rooms.decisions.results import timed_out as timed_out
-from projections.rooms.decisions.retries import repeat_finished, repeat_hold, without_past_rooms
+from projections.rooms.decisions.results import expiry_event as expiry_event
+from projections.rooms.decisions.results import invalid_result as invalid_result
+from projections.rooms.decisions.results import timeout_result as timeout_result
+from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
-from projections.rooms.domain.requested_dates import from_day, has_met, resolve_dates
+from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
-from projections.rooms.policies.best_fit import BY_FIT, choose
+from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term
@@ -75,39 +75,39 @@ class DecisionSettings:
         return self.calendars.get(term) if self.calendars else None
 
 
-def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
+def decide_reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
     """Decide a room request: propose rooms or deny it (requirement A7).
 
     A repeated request gets the same proposal while it is pending, and its result afterwards (requirement A10), even if
     it was decided by an older version or under another configuration. With `accept`, a new request's rooms are
     confirmed at once; a proposal that is already pending still needs its answer.
     """
-    field = bad_field(command)
+    field = find_bad_field(command)
     if field is not None:
         return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
     hold = state.holds.find(command.faculty_id, request_id)
-    outcome = state.finished(command.faculty_id, request_id) if hold is None else None
+    outcome = state.find_outcome(command.faculty_id, request_id) if hold is None else None
     sent_program_id = command.program_id
     if state.directory.is_active:
         command = resolve_request(state, command, outcome if hold is None else hold.reserved)
     elif command.by_name:  # only an active directory can give an id to a program's name
         return ReadResult(not_activated_result(command.transaction_id))
     if hold is not None:
-        return repeat_hold(state, command, hold, now_us)
+        return answer_retry_of_hold(state, command, hold, now_us)
     if outcome is not None:
-        decision = repeat_finished(state, command, outcome)
+        decision = answer_retry_of_finished(state, command, outcome)
         if outcome.now is not None and settings.today is not None:  # a correction has changed its rooms
             return without_past_rooms(decision, state, (command.faculty_id, request_id), settings.today(now_us))
         return decision
     term = state.terms.get(command.term)
     if (refusal := _check_term_and_names(state, command, term, request_id)) is not None:
         return ReadResult(refusal)
-    decision = _decide_new(state, settings, command, term, request_id, now_us)
+    decision = _decide_new_request(state, settings, command, term, request_id, now_us)
     # The faculty numbers this program differently from the log. Record its id as an alias for later requests.
     if command.program_id != sent_program_id and not command.by_name:
         alias = ProgramAliased(command.faculty_id, sent_program_id, command.program_id)
-        return _with_alias(state, settings.bounds, decision, alias, request_id)
+        return _with_alias_event(state, settings.bounds, decision, alias, request_id)
     return decision
 
 
@@ -117,7 +117,7 @@ def _check_term_and_names(
     """Return a refusal if a new request's term is closed, or if it would log an invalid or mistyped name."""
     if command.term in state.closed_terms:
         closed_reason = term_reason("the term (semester)", command.term, "is closed")
-        return invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason)
+        return invalid_result(command.transaction_id, commands.TERM_CLOSED, closed_reason)
     is_known = (command.faculty_id, command.program_id) in state.programs
     # A UUID request of a known program in an open term adds no name to the log.
     if term is None or not is_known or isinstance(request_id, str):
@@ -130,7 +130,7 @@ def _check_term_and_names(
     return None
 
 
-def _with_alias(
+def _with_alias_event(
     state: WriteModel, quotas: Quotas, decision: Decision, alias: ProgramAliased, request_id: str | bytes
 ) -> Decision:
     """Append the event for a new alias to a decision. Beyond the quota, the id is resolved by its name each time."""
@@ -143,7 +143,7 @@ def _with_alias(
     return Accepted([*decision.events, alias_event], decision.answer, decision.reports % len(decision.events))
 
 
-def _decide_new(
+def _decide_new_request(
     state: WriteModel,
     settings: DecisionSettings,
     command: Reserve,
@@ -160,15 +160,15 @@ def _decide_new(
                 command, command.fit, settings.calendar_of(command.term) if term is None else term.calendar
             )
         except InvalidDates as error:
-            return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
-    if command.checks and (mistake := slip_in(state, command, term)) is not None:
+            return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    if command.checks and (mistake := find_likely_mistake(state, command, term)) is not None:
         return ReadResult(mistake)
     # A term that an operator chose, or supplied the rooms for, need not be in the configuration.
     is_configured = settings.terms is None or command.term in settings.terms
     if not (is_configured or (term and term.is_listed) or command.term == state.directory.current_term):
         suffix = "is not listed in the configuration (terms)"
         unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
-        return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+        return ReadResult(invalid_result(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
     unsatisfiable = None
     if command.fit is not None and allocation_requirements(command.fit) is not None:
         unsatisfiable = _refuse_unsatisfiable(settings, command, command.fit, term)
@@ -176,12 +176,12 @@ def _decide_new(
         if unsatisfiable and not (command.fit.origin and unsatisfiable.code == commands.NO_SUCH_ROOM and term):
             return ReadResult(unsatisfiable)
     is_known = (command.faculty_id, command.program_id) in state.programs
-    refusal = lack_for(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
+    refusal = find_exceeded_quota(state, settings.bounds, settings.catalog.catalog_id, command, term, is_known)
     if refusal is not None:
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *refusal))
     if unsatisfiable and term:
         return Accepted(_unsatisfiable_events(state, command, term, request_id), unsatisfiable)
-    return _propose(state, settings, command, request_id, now_us, sender_day)
+    return _propose_or_deny(state, settings, command, request_id, now_us, sender_day)
 
 
 def _with_resolved_dates(command: Reserve, requirements: Requirements, calendar: TermCalendar | None) -> Reserve:
@@ -195,10 +195,10 @@ def _unsatisfiable_events(state: WriteModel, command: Reserve, term: Term, reque
     denied_event = events.Denied(
         *request, BY_FIT.number, commands.NO_SUCH_ROOM, *events.requirement_fields(command.fit)
     )
-    return [*_registrations(state, command, actor, request_id), event_of(denied_event, actor, request_id)]
+    return [*_registration_events(state, command, actor, request_id), event_of(denied_event, actor, request_id)]
 
 
-def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
+def decide_answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     """Decide a faculty's answer to a proposal: confirm the rooms or free them (requirement A8).
 
     An answer at or after the deadline is too late, even if the expiration has not been logged yet (requirement A9).
@@ -210,7 +210,7 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
         holds = state.holds.find_all(request_id)
         if len(holds) > 1:
             reason = "several faculties have a proposal with this transaction id; send faculty_id"
-            return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
+            return ReadResult(invalid_result(transaction_id, commands.AMBIGUOUS, reason))
         hold = holds[0] if holds else None
     else:
         hold = state.holds.find(command.faculty_id, request_id)
@@ -221,11 +221,11 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
         return ReadResult(unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
     finished_transactions = [
-        (owner, outcome) for owner in faculty_ids if (outcome := state.finished(owner, request_id)) is not None
+        (owner, outcome) for owner in faculty_ids if (outcome := state.find_outcome(owner, request_id)) is not None
     ]
     if len(finished_transactions) > 1:
         reason = "several faculties have used this transaction id; send faculty_id"
-        return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
+        return ReadResult(invalid_result(transaction_id, commands.AMBIGUOUS, reason))
     if not finished_transactions:
         return ReadResult(unknown_result(transaction_id))
     [(faculty_id, outcome)] = finished_transactions
@@ -253,15 +253,15 @@ def _refuse_unsatisfiable(
 ) -> Result | None:
     """Return a refusal if no room meets the requirements, or if no meeting falls within the term."""
     catalog = settings.catalog if term is None else term.catalog
-    reason = no_such_room(catalog, command.classrooms, command.labs, requirements)
+    reason = why_no_room_fits(catalog, command.classrooms, command.labs, requirements)
     if reason is not None:
-        return invalid(command.transaction_id, commands.NO_SUCH_ROOM, reason)
+        return invalid_result(command.transaction_id, commands.NO_SUCH_ROOM, reason)
     calendar = settings.calendar_of(command.term) if term is None else term.calendar
     if calendar is not None and not requested_times(calendar, requirements.times):
         reason = (
             f"the request has no meeting within the term, {requirements.since or calendar.first} to {calendar.last}"
         )
-        return invalid(command.transaction_id, commands.BAD_FIELD, reason)
+        return invalid_result(command.transaction_id, commands.BAD_FIELD, reason)
     return None
 
 
@@ -273,7 +273,7 @@ def _sorted_terms(terms: frozenset[str]) -> tuple[str, ...]:
 
 def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, now_us: int) -> Accepted:
     if now_us >= state.holds.deadline_us(hold):
-        return Accepted((expiry_of(hold),), timed_out(transaction_id))
+        return Accepted((expiry_event(hold),), timeout_result(transaction_id))
     faculty_id = hold.reserved.faculty_id
     if not accept:
         rejected = event_of(events.Rejected(faculty_id), faculty_actor(faculty_id), hold.request_id)
@@ -282,10 +282,12 @@ def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, 
     names = hold.term.catalog.names
     reserved_event = hold.reserved
     rooms = names(reserved_event.classrooms), names(reserved_event.labs), names(reserved_event.mobile)
-    return Accepted((confirmed_event,), accepted_result(transaction_id, *rooms, events.fit_of(reserved_event)))
+    return Accepted(
+        (confirmed_event,), accepted_result(transaction_id, *rooms, events.recorded_requirements_of(reserved_event))
+    )
 
 
-def _propose(
+def _propose_or_deny(
     state: WriteModel,
     settings: DecisionSettings,
     command: Reserve,
@@ -300,17 +302,20 @@ def _propose(
     being denied for good.
     """
     actor = faculty_actor(command.faculty_id)
-    new_events = _registrations(state, command, actor, request_id)
+    new_events = _registration_events(state, command, actor, request_id)
     term = state.terms.get(command.term)
     if term is None:  # choose from a temporary term, because deciding must not modify the state
-        term = Term(command.term, state.terms_ever + 1, settings.catalog)
+        term = Term(command.term, state.opened_term_count + 1, settings.catalog)
         term.timetable.calendar = settings.calendar_of(term.name)
         term.neighbors = state.overlapping_terms(term.name, term.calendar)
-        new_events += [*opening(state, term, actor, request_id), *configured_dates(settings, term, request_id)]
+        new_events += [
+            *term_opening_events(state, term, actor, request_id),
+            *configured_date_events(settings, term, request_id),
+        ]
     catalog = term.catalog
     selection, policy_number, shortages = _select_rooms(settings, command, term)
     if commands.NOT_ENOUGH_ROOMS in shortages and (
-        future_command := _without_past(settings, command, term, now_us, sender_day)
+        future_command := _request_from_today(settings, command, term, now_us, sender_day)
     ):
         # Past meetings block nothing, also for senders that do not know about dates.
         second_try = _select_rooms(settings, future_command, term)
@@ -318,12 +323,12 @@ def _propose(
             command, (selection, policy_number, shortages) = future_command, second_try
     faculty_id, classrooms, labs, requirements = command.faculty_id, command.classrooms, command.labs, command.fit
     hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
-    if shortages and state.holds.are_overdue(now_us):
+    if shortages and state.holds.has_overdue(now_us):
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
     # The sender wants this room or none, so a taken room is an error rather than a denial to be logged.
     if command.planned_only and command.planned is not None and selection is None:
-        reason = cut(f"room {command.planned} is not free or does not suit the request")
-        return ReadResult(invalid(command.transaction_id, commands.NOT_FREE, reason))
+        reason = truncate_reason(f"room {command.planned} is not free or does not suit the request")
+        return ReadResult(invalid_result(command.transaction_id, commands.NOT_FREE, reason))
     request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
     if selection is None:
@@ -361,22 +366,24 @@ def _select_rooms(
     """Return the rooms for a request or None for a denial, the number of the deciding policy, and its shortages."""
     catalog, classrooms, labs = term.catalog, command.classrooms, command.labs
     requirements = allocation_requirements(command.fit)
-    free_mask = term.free_at(() if requirements is None else requirements.times) & catalog.open_to(command.faculty_id)
+    free_mask = term.free_at(() if requirements is None else requirements.times) & catalog.rooms_open_to(
+        command.faculty_id
+    )
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
         selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
     if selection is None and (room is None or not command.planned_only):
         policy = settings.policy if requirements is None else BY_FIT
-        selection = choose(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
+        selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
         policy_number = policy.number
-    return selection, policy_number, _shortages(command, selection, free_mask & catalog.labs)
+    return selection, policy_number, _shortage_alerts(command, selection, free_mask & catalog.labs)
 
 
 def _room_count(selection: RoomSelection | None) -> int:
     return sum(map(len, selection or ()))
 
 
-def _without_past(
+def _request_from_today(
     settings: DecisionSettings, command: Reserve, term: Term, now_us: int, sender_day: str
 ) -> Reserve | None:
     """Return the request limited to today onward, or None if it names its own dates or the term is not running."""
@@ -384,14 +391,14 @@ def _without_past(
     if calendar is None or requirements.weeks or requirements.schedule or requirements.first:
         return None
     today = parse_date(sender_day) if sender_day else settings.today and settings.today(now_us)
-    if not today or not has_met(requirements.times, calendar, today):
+    if not today or not has_past_meeting(requirements.times, calendar, today):
         return None
-    future_requirements = from_day(requirements, calendar, today)
+    future_requirements = limit_from_today(requirements, calendar, today)
     has_future = future_requirements.schedule and requested_times(calendar, future_requirements.times)
     return command._replace(fit=future_requirements) if has_future else None
 
 
-def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
+def _registration_events(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the events that register a faculty and a program on their first request (requirement A21).
 
     A program is also logged again whenever its name differs from that of its previous request.
@@ -411,27 +418,27 @@ def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: 
     return new_events
 
 
-def opening(state: WriteModel, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
+def term_opening_events(state: WriteModel, term: Term, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the events that open a term, on behalf of an operator or of the first request that names it."""
     opened_event = event_of(events.TermOpened(term.name, term.number, term.catalog.catalog_id), actor, request_id)
-    return [*adopting(state, term.catalog, actor, request_id), opened_event]
+    return [*catalog_adoption_events(state, term.catalog, actor, request_id), opened_event]
 
 
-def configured_dates(settings: DecisionSettings, term: Term, request_id: str | bytes) -> list[Event]:
+def configured_date_events(settings: DecisionSettings, term: Term, request_id: str | bytes) -> list[Event]:
     """Return the event that gives a new term its configured dates, or no event if it has none."""
     if (calendar := settings.calendar_of(term.name)) is None:
         return []
     return [event_of(events.TermDated(term.number, *calendar.to_plain()), events.SYSTEM_ACTOR, request_id)]
 
 
-def adopting(state: WriteModel, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:
+def catalog_adoption_events(state: WriteModel, catalog: Catalog, actor: str, request_id: str | bytes) -> list[Event]:
     """Return the event that stores a catalog in the log, or no event if it is already there."""
     if catalog.catalog_id in state.catalogs:
         return []
     return [event_of(events.CatalogAdopted(catalog.catalog_id, *catalog.rows), actor, request_id)]
 
 
-def _shortages(command: Reserve, selection: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
+def _shortage_alerts(command: Reserve, selection: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
     """Return the codes of the room shortage alerts that a request's chosen rooms trigger (requirement A13).
 
     An alert stays active until rooms of the term are freed. Labs do not count as exhausted if there are free labs that

@@ -8,22 +8,22 @@ from projections.rooms.commands import Result
 from projections.rooms.decisions.field_validation import (
     bad_field_reason,
     bad_name_reason,
-    cut,
+    truncate_reason,
 )
-from projections.rooms.decisions.prechecks import no_such_room
+from projections.rooms.decisions.prechecks import why_no_room_fits
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
-from projections.rooms.policies.best_fit import kept_away
+from projections.rooms.policies.best_fit import reserved_for_others
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.write_model import WriteModel
 
 
-def timed_out(transaction_id: str) -> Result:
+def timeout_result(transaction_id: str) -> Result:
     """Return the result for a proposal that was not answered in time (requirement A9).
 
     Servers also push this result to the client when the `Expired` event is committed.
@@ -31,32 +31,32 @@ def timed_out(transaction_id: str) -> Result:
     return Result(transaction_id, commands.CANCELED, commands.ACK_TIMEOUT, "no answer came before the deadline")
 
 
-def expiry_of(hold: Hold) -> Event:
+def expiry_event(hold: Hold) -> Event:
     """Return the `Expired` event that frees the rooms of an unanswered proposal."""
     return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
 
 
 def bad_field_result(transaction_id: str, field: str) -> Result:
     """Return a BAD_FIELD refusal for a field with an invalid value, given its name in the wire format."""
-    return invalid(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
+    return invalid_result(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
 
 
 def bad_name_result(transaction_id: str, field: str, value: str) -> Result:
     """Return a BAD_FIELD refusal for a field whose value is not a valid name."""
-    return invalid(transaction_id, commands.BAD_FIELD, bad_name_reason(field, value))
+    return invalid_result(transaction_id, commands.BAD_FIELD, bad_name_reason(field, value))
 
 
-def invalid(transaction_id: str, code: str, reason: str) -> Result:
+def invalid_result(transaction_id: str, code: str, reason: str) -> Result:
     """Return a result with the status INVALID."""
     return Result(transaction_id, commands.INVALID, code, reason)
 
 
 def not_activated_result(transaction_id: str) -> Result:
-    return invalid(transaction_id, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+    return invalid_result(transaction_id, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
 
 
 def unknown_result(transaction_id: str) -> Result:
-    return invalid(transaction_id, commands.UNKNOWN_TRANSACTION, "no transaction with this id is known")
+    return invalid_result(transaction_id, commands.UNKNOWN_TRANSACTION, "no transaction with this id is known")
 
 
 def accepted_result(
@@ -74,9 +74,13 @@ def denied_result(
 ) -> Result:
     """Return a denial, naming the other faculties for which suitable rooms are reserved."""
     needs_text = f" with {needs}" if (needs := str(requirements)) else ""
-    owners = ", ".join(catalog.keepers(kept_away(catalog, faculty_id, labs, requirements))) if catalog.kept else ""
+    owners = (
+        ", ".join(catalog.owning_faculties(reserved_for_others(catalog, faculty_id, labs, requirements)))
+        if catalog.kept
+        else ""
+    )
     owners_text = f", besides those kept for {owners}" if owners else ""
-    reason = cut(f"not enough rooms{needs_text} are free{requirements.when}{owners_text}")
+    reason = truncate_reason(f"not enough rooms{needs_text} are free{requirements.times_suffix}{owners_text}")
     return Result(transaction_id, commands.DENIED, commands.NOT_ENOUGH_ROOMS, reason)
 
 
@@ -86,11 +90,11 @@ def rejected_result(transaction_id: str) -> Result:
 
 def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:
     """Rebuild a transaction's original result. If its rooms were moved or renamed since, `now` has the current ones."""
-    term = state.term_numbered(outcome.term)
+    term = state.term_by_number(outcome.term)
     catalog = state.catalog_at(term, outcome.seq)
     if outcome.ending == outcomes.CONFIRMED:
         names = catalog.names
-        original_requirements = state.requested((faculty_id, request_id_of(transaction_id)), outcome)
+        original_requirements = state.original_requirements((faculty_id, request_id_of(transaction_id)), outcome)
         requirements = None if original_requirements == ANY else original_requirements
         result = accepted_result(
             transaction_id, names(outcome.classrooms), names(outcome.labs), names(outcome.mobile), requirements
@@ -102,8 +106,8 @@ def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: 
         return result if is_unchanged else result._replace(now=current_rooms)
     if outcome.ending == outcomes.DENIED:
         if outcome.fit.origin and (
-            reason := no_such_room(catalog, outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
+            reason := why_no_room_fits(catalog, outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
         ):
-            return invalid(transaction_id, commands.NO_SUCH_ROOM, reason)
+            return invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason)
         return denied_result(transaction_id, catalog, faculty_id, outcome.asked_labs, outcome.fit)
-    return rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timed_out(transaction_id)
+    return rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timeout_result(transaction_id)

@@ -14,15 +14,15 @@ from projections.rooms.decisions.field_validation import (
     name_on_wire,
 )
 from projections.rooms.decisions.results import (
-    expiry_of,
-    invalid,
+    expiry_event,
+    invalid_result,
     result_of,
-    timed_out,
+    timeout_result,
 )
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import as_retry_of
+from projections.rooms.domain.requested_dates import normalize_for_retry
 from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
-from projections.rooms.domain.term_calendar import occupied
+from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Reserved
 from projections.rooms.state.holds import Hold
@@ -35,14 +35,14 @@ _IDENTITY_FIELDS: Final = tuple(map(name_on_wire, (*Requirements._fields[:FLAT_F
 """The wire names of the values that distinguish a retry from a different request."""
 
 
-def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
+def answer_retry_of_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
     reserved_event = hold.reserved
-    requirements = events.fit_of(reserved_event)
+    requirements = events.recorded_requirements_of(reserved_event)
     if differing := _differing_fields(command, hold.term, reserved_event, requirements or ANY):
         return _conflict_result(command, differing)
     deadline_us = state.holds.deadline_us(hold)
     if now_us >= deadline_us:  # the proposal is overdue, but its expiry has not been logged yet
-        return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
+        return Accepted((expiry_event(hold),), timeout_result(command.transaction_id))
     names = state.catalog_at(hold.term, hold.seq).names
     return ReadResult(
         Proposal(
@@ -57,10 +57,10 @@ def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) ->
     )
 
 
-def repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
+def answer_retry_of_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
     """Answer a retry, which may repeat the original request or the request as it was amended since."""
-    term = state.term_numbered(outcome.term)
-    original = state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome)
+    term = state.term_by_number(outcome.term)
+    original = state.original_requirements((command.faculty_id, request_id_of(command.transaction_id)), outcome)
     differing = _differing_fields(command, term, outcome, outcome.fit)
     if differing and _differing_fields(command, term, outcome, original):
         return _conflict_result(command, differing)
@@ -69,14 +69,14 @@ def repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOut
 
 def without_past_rooms(decision: Decision, state: WriteModel, transaction: TransactionKey, today: date) -> Decision:
     """Leave out of a retry's current rooms (`now`) those that the request had only for meetings that are over."""
-    result, outcome = decision.answer, state.finished(*transaction)
+    result, outcome = decision.answer, state.find_outcome(*transaction)
     if not isinstance(decision, ReadResult) or not result.now or outcome is None:
         return decision
-    term = state.term_numbered(outcome.term)
+    term = state.term_by_number(outcome.term)
     split, calendar = term.split.get(transaction), term.calendar
-    if split is None or calendar is None or not calendar.has_past(today):
+    if split is None or calendar is None or not calendar.has_past_days(today):
         return decision
-    future = occupied(calendar, calendar.days(today), split.is_weekly)
+    future = times_within_term(calendar, calendar.days(today), split.is_weekly)
     if not future.overlaps(Times.of(outcome.hours)):  # all its meetings are over, so no room would remain
         return decision
     past_rooms = {term.catalog.ids[room] for room, times, _ in split.placements if not times.overlaps(future)}
@@ -88,7 +88,7 @@ def _differing_fields(
     command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored_requirements: Requirements
 ) -> list[str]:
     """Return the wire names of the values in which a request differs from the first one with its transaction id."""
-    requested_requirements = as_retry_of(stored_requirements, command.fit or ANY, term.calendar)
+    requested_requirements = normalize_for_retry(stored_requirements, command.fit or ANY, term.calendar)
     old = (
         first_request.program_id,
         term.name,
@@ -110,4 +110,4 @@ def _differing_fields(
 
 
 def _conflict_result(command: Reserve, fields: list[str]) -> ReadResult:
-    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, conflict_reason(fields)))
+    return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, conflict_reason(fields)))

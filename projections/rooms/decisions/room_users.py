@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.shared_rooms import same_rooms
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
+from projections.rooms.domain.shared_rooms import translate_room_mask
+from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
@@ -27,9 +27,9 @@ def users_by_room(state: WriteModel, term: Term, calendar: TermCalendar) -> dict
     """Return the users of each single room of a term, if it had this calendar."""
     users = defaultdict[int, list[RoomUser]](list)
     for room in (*term.closures, *positions_in(term.closed)):
-        users[room].append(RoomUser(term, None, occupied(calendar, term.closed_times(room))))
+        users[room].append(RoomUser(term, None, times_within_term(calendar, term.closed_times(room))))
     for allocation, position, placed_times in state.occupants(term):
-        times = occupied(calendar, placed_times, is_weekly(allocation.hours))
+        times = times_within_term(calendar, placed_times, is_weekly(allocation.hours))
         for room in positions_in(term.catalog.bits[position]):
             users[room].append(RoomUser(term, (allocation.faculty_id, allocation.request_id), times))
     return dict(users)
@@ -43,8 +43,10 @@ def users_in_other_terms(
     for other in state.overlapping_terms(term.name, calendar):
         assert other.calendar is not None
         for other_room, other_users in users_by_room(state, other, other.calendar).items():
-            converted = [user._replace(times=other.calendar.convert(user.times, calendar)) for user in other_users]
-            for room in positions_in(same_rooms(1 << other_room, other.catalog, catalog or term.catalog)):
+            converted = [
+                user._replace(times=other.calendar.convert_to_calendar(user.times, calendar)) for user in other_users
+            ]
+            for room in positions_in(translate_room_mask(1 << other_room, other.catalog, catalog or term.catalog)):
                 users[room] += converted
     return dict(users)
 

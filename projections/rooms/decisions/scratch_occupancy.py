@@ -6,7 +6,7 @@ from collections import defaultdict
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.term_calendar import is_weekly, occupied
+from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, unsplit_rooms
 
@@ -27,15 +27,15 @@ class FreeRooms:
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
         free_mask = self.free | self.timetable.free_at(hours) if hours else self.free
-        return free_mask & ~self.taken_by_neighbors(Times.of(hours), hours) if self._term.neighbors else free_mask
+        return free_mask & ~self.taken_by_other_terms(Times.of(hours), hours) if self._term.neighbors else free_mask
 
-    def taken_by_neighbors(self, times: Times, hours: Hours) -> int:
+    def taken_by_other_terms(self, times: Times, hours: Hours) -> int:
         """Return the rooms that terms with overlapping dates use at these times."""
-        return self._term.taken_by_neighbors(self.in_effect(times, hours)) if self._term.neighbors else 0
+        return self._term.taken_by_other_terms(self.effective_times(times, hours)) if self._term.neighbors else 0
 
-    def leave(self, taker: TransactionKey, rooms: int, hours: Hours) -> None:
+    def vacate_rooms(self, taker: TransactionKey, rooms: int, hours: Hours) -> None:
         """Mark rooms as vacated by the transaction `taker`."""
-        self.free |= self.timetable.leave(rooms, hours) if hours else rooms
+        self.free |= self.timetable.vacate_rooms(rooms, hours) if hours else rooms
         self.left[taker] |= rooms
 
     def take(self, rooms: int, hours: Hours) -> None:
@@ -44,42 +44,42 @@ class FreeRooms:
             self.timetable.take(rooms, hours)
         self.free &= ~rooms
 
-    def in_effect(self, times: Times, hours: Hours) -> Times:
+    def effective_times(self, times: Times, hours: Hours) -> Times:
         """Return the part of `times` that falls on days on which the request meets."""
-        return occupied(self._term.calendar, times, is_weekly(hours))
+        return times_within_term(self._term.calendar, times, is_weekly(hours))
 
     def free_during(self, times: Times, hours: Hours) -> int:
-        return self.free_in_term(times, hours) & ~self.taken_by_neighbors(times, hours)
+        return self.free_in_term(times, hours) & ~self.taken_by_other_terms(times, hours)
 
     def free_in_term(self, times: Times, hours: Hours) -> int:
         """Return the rooms that this term does not use at these times, whatever other terms do."""
         if times == ALWAYS and not hours:
             return self.free
-        return self.free | self.timetable.free_during(self.in_effect(times, hours))
+        return self.free | self.timetable.free_during(self.effective_times(times, hours))
 
     def take_during(self, rooms: int, times: Times, hours: Hours) -> None:
         if times != ALWAYS or hours:
-            self.timetable.take_during(rooms, self.in_effect(times, hours))
+            self.timetable.take_during(rooms, self.effective_times(times, hours))
         self.free &= ~rooms
 
-    def leave_during(self, rooms: int, times: Times, hours: Hours) -> None:
+    def vacate_during(self, rooms: int, times: Times, hours: Hours) -> None:
         """Reverse `take_during`."""
         is_whole = times == ALWAYS and not hours
-        self.free |= rooms if is_whole else self.timetable.leave_during(rooms, self.in_effect(times, hours))
+        self.free |= rooms if is_whole else self.timetable.vacate_during(rooms, self.effective_times(times, hours))
 
     def vacate(self, state: WriteModel, taker: TransactionKey) -> None:
         """Free all rooms of a confirmed allocation."""
-        outcome = state.finished(*taker)
+        outcome = state.find_outcome(*taker)
         assert outcome is not None
-        self.leave(taker, unsplit_rooms(self._term, taker, outcome).mask, outcome.hours)
+        self.vacate_rooms(taker, unsplit_rooms(self._term, taker, outcome).mask, outcome.hours)
         if (split := self._term.split.get(taker)) is not None:
             for rooms, times in self._term.occupied_by(split):
-                self.free |= self.timetable.leave_during(rooms, times)
+                self.free |= self.timetable.vacate_during(rooms, times)
 
     def reopen(self, room: int) -> None:
         """Remove any closure of a single room."""
         if times := self._term.closed_times(room):
-            self.leave_during(1 << room, times, ())
+            self.vacate_during(1 << room, times, ())
 
 
 def section_name(state: WriteModel, taker: TransactionKey) -> str:
@@ -87,7 +87,7 @@ def section_name(state: WriteModel, taker: TransactionKey) -> str:
     if (hold := state.holds.find(*taker)) is not None:
         program_id, group = hold.reserved.program_id, hold.reserved.group
     else:
-        outcome = state.finished(*taker)
+        outcome = state.find_outcome(*taker)
         assert outcome is not None
         program_id, group = outcome.program_id, outcome.fit.group
     return f"{state.programs[taker[0], program_id]} {group}".rstrip()

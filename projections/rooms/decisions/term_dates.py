@@ -11,14 +11,14 @@ from es.machine import Accepted, Decision, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTermDates, TermChangeResult
-from projections.rooms.decisions.field_validation import cut, term_reason
-from projections.rooms.decisions.quotas import lack_for_list
-from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid, opening
+from projections.rooms.decisions.field_validation import term_reason, truncate_reason
+from projections.rooms.decisions.quotas import find_exceeded_term_quota
+from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result, term_opening_events
 from projections.rooms.decisions.room_users import Collision, collisions
 from projections.rooms.decisions.scratch_occupancy import section_name
-from projections.rooms.domain.meeting_times import clock, weeks_in
+from projections.rooms.domain.meeting_times import format_time_of_day, weeks_in
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import (
     InvalidCalendar,
@@ -47,33 +47,33 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
     if term is None and not is_name(name):
         return ReadResult(bad_name_result(transaction_id, "semester", name))
     request_id = request_id_of(transaction_id)
-    if (previous_command := state.act(actor, request_id)) is not None:
+    if (previous_command := state.find_admin_outcome(actor, request_id)) is not None:
         return ReadResult(
-            TermChangeResult(transaction_id, state.term_numbered(previous_command.term).name), previous_command.seq
+            TermChangeResult(transaction_id, state.term_by_number(previous_command.term).name), previous_command.seq
         )
     if name in state.closed_terms:
         closed_reason = term_reason("the term (semester)", name, "is closed")
-        return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed_reason))
+        return ReadResult(invalid_result(transaction_id, commands.TERM_CLOSED, closed_reason))
     if term is None and settings.terms is not None and name not in settings.terms:
         suffix = "is not listed in the configuration (terms)"
         unknown_reason = term_reason("the term (semester)", name, suffix, sorted(settings.terms))
-        return ReadResult(invalid(transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+        return ReadResult(invalid_result(transaction_id, commands.UNKNOWN_TERM, unknown_reason))
     try:
         calendar = changed_calendar(settings.calendar_of(name) if term is None else term.calendar, command)
     except InvalidDates as error:
-        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(str(error))))
+        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
     reply, new_events = TermChangeResult(transaction_id, name), []
     if term is None:
-        term = Term(name, state.terms_ever + 1, settings.catalog)
+        term = Term(name, state.opened_term_count + 1, settings.catalog)
         # An operator's TermOpened would mean that the operator supplied the rooms.
-        new_events = opening(state, term, events.SYSTEM_ACTOR, request_id)
-        refusal = lack_for_list(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
+        new_events = term_opening_events(state, term, events.SYSTEM_ACTOR, request_id)
+        refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
         if refusal is not None:
             return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     elif calendar == term.calendar:
         return ReadResult(reply)
     elif (reason := _refusal_reason(state, term, calendar)) is not None:
-        return ReadResult(invalid(transaction_id, commands.NOT_FREE, reason))
+        return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, reason))
     dates_event = event_of(events.TermDated(term.number, *calendar.to_plain()), actor, request_id)
     return Accepted([*new_events, dates_event], reply)
 
@@ -110,12 +110,17 @@ class _Booking(NamedTuple):
 
 
 def _bookings_by_week(state: WriteModel, term: Term) -> Iterator[_Booking]:
-    confirmed_requests = (*state.confirmed(term), *state.without_rooms(term))
+    confirmed_requests = (*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term))
     requests = [(transaction, outcome.fit) for transaction, outcome in confirmed_requests]
-    for hold in state.holds.of_term(term):
-        requests.append(((hold.reserved.faculty_id, hold.request_id), events.fit_of(hold.reserved) or ANY))
+    for hold in state.holds.holds_in_term(term):
+        requests.append(
+            ((hold.reserved.faculty_id, hold.request_id), events.recorded_requirements_of(hold.reserved) or ANY)
+        )
     for transaction, requirements in requests:
-        if weeks_in(requirements.times) and (calendar := counting_calendar(requirements, term.calendar)) is not None:
+        if (
+            weeks_in(requirements.times)
+            and (calendar := week_numbering_calendar(requirements, term.calendar)) is not None
+        ):
             yield _Booking(transaction, requirements, calendar)
 
 
@@ -124,8 +129,12 @@ def _moved_week_one_reason(
 ) -> str | None:
     """Return a reason if the new dates would shift limited corrections or bookings, which are stored by week number."""
     old_calendar = term.calendar
-    if old_calendar and old_calendar.week_one != calendar.week_one and (term.split or term.closures or term.past):
-        week_one = str(old_calendar.week_one)
+    if (
+        old_calendar
+        and old_calendar.week_one_start != calendar.week_one_start
+        and (term.split or term.closures or term.past)
+    ):
+        week_one = str(old_calendar.week_one_start)
         text = (
             f"week 1 must still begin on {week_one}, because rooms have been closed, moved or released for some dates"
         )
@@ -133,15 +142,15 @@ def _moved_week_one_reason(
     shifted = {
         booking: meetings[0].day
         for booking in bookings
-        if booking.calendar.week_one != calendar.week_one
+        if booking.calendar.week_one_start != calendar.week_one_start
         and (meetings := booking.calendar.occurrences(Times.of(booking.requirements.times)))
     }
     if not shifted:
         return None
-    week_one = str(next(iter(shifted)).calendar.week_one)
-    values, names = _named_bookings(state, shifted)
+    week_one = str(next(iter(shifted)).calendar.week_one_start)
+    values, names = _describe_bookings(state, shifted)
     text = f"week 1 must begin on {week_one}, because these bookings would move to other dates: {names}"
-    return DetailedReason.of(cut(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
+    return DetailedReason.of(truncate_reason(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
 
 
 def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings: Sequence[_Booking]) -> str | None:
@@ -165,16 +174,16 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
             dropped[booking] = min(days)
     if not dropped:
         return None
-    values, names = _named_bookings(state, dropped)
+    values, names = _describe_bookings(state, dropped)
     text = f"these bookings would lose meetings outside the new dates; cancel or move them first: {names}"
-    return DetailedReason.of(cut(text), ReasonCode.DATES_DROPPED, values)
+    return DetailedReason.of(truncate_reason(text), ReasonCode.DATES_DROPPED, values)
 
 
-def _named_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tuple[dict[str, Any], str]:
+def _describe_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tuple[dict[str, Any], str]:
     """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
-    section_days = [(cut(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()][
-        :_NAMED_MAX
-    ]
+    section_days = [
+        (truncate_reason(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()
+    ][:_NAMED_MAX]
     values = {
         "section": section_days[0][0],
         "date": section_days[0][1],
@@ -197,17 +206,21 @@ def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> s
     existing = defaultdict[object, Times](Times)
     if term.neighbors and term.calendar is not None:
         for collision in collisions(state, term, term.calendar):
-            existing[key(collision)] |= term.calendar.convert(collision.times, calendar)
+            existing[key(collision)] |= term.calendar.convert_to_calendar(collision.times, calendar)
     for collision in collisions(state, term, calendar):
         if new_times := collision.times - existing[key(collision)]:
             day, start, _ = calendar.occurrences(new_times)[0]
             transactions = [user.transaction for user in (collision.user, collision.other) if user.transaction]
-            names = [cut(section_name(state, transaction)) for transaction in transactions]
-            values: dict[str, Any] = {"room": term.catalog.ids[collision.room], "date": str(day), "time": clock(start)}
+            names = [truncate_reason(section_name(state, transaction)) for transaction in transactions]
+            values: dict[str, Any] = {
+                "room": term.catalog.ids[collision.room],
+                "date": str(day),
+                "time": format_time_of_day(start),
+            }
             text = "room {room} would be used on {date} at {time} by ".format(**values) + " and ".join(names)
             text += " while it is closed" if len(transactions) == 1 else ""
             if collision.other.term is not term:
                 values["term"] = collision.other.term.name
                 text += f" (term {collision.other.term.name})"
-            return DetailedReason.of(cut(text), ReasonCode.DATES_CONFLICT, values | {"sections": names})
+            return DetailedReason.of(truncate_reason(text), ReasonCode.DATES_CONFLICT, values | {"sections": names})
     return None

@@ -38,7 +38,7 @@ class Attribution(NamedTuple):
         """Whether it claims a person or token, which only the key of an operator or web interface may do."""
         return bool(self.name or self.via or self.grant_id or self.role)
 
-    def stored(self) -> tuple[str, ...]:
+    def to_stored(self) -> tuple[str, ...]:
         """Return the fields that are logged, without the empty ones at the end."""
         length = self._fields.index("role")
         while length and not self[length - 1]:

@@ -94,12 +94,12 @@ PLAIN_FIELDS: Final = 4
 """The number of fields per room in the version 1 format."""
 
 
-def plain_rows(rooms: Iterable[Room]) -> CatalogRows:
+def serialize_rooms_v1(rooms: Iterable[Room]) -> CatalogRows:
     """Serialize rooms in the version 1 format, which omits labels, joined rooms and faculty restrictions."""
     return CatalogRows(tuple(room[:PLAIN_FIELDS] for room in rooms))
 
 
-def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
+def serialize_rooms(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
     """Serialize rooms with all their fields, storing each repeated string once in a string table."""
     words: dict[str, int] = {}
     position_by_id = {room.id: position for position, room in enumerate(rooms)}
@@ -114,11 +114,11 @@ def rows_of(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:
         )
         for room_id, kind, building, seats, labels, parts, _ in rooms
     )
-    reservations = tuple((*faculty, positions) for faculty, positions in kept_rooms(rooms))
+    reservations = tuple((*faculty, positions) for faculty, positions in reserved_rooms_by_faculty(rooms))
     return CatalogRows(rows, tuple(words), tuple(sorted(missing)), reservations)
 
 
-def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int, ...]]]:
+def reserved_rooms_by_faculty(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int, ...]]]:
     """Return each faculty that has reserved rooms, with the positions of those rooms."""
     positions_by_faculty: dict[OwningFaculty, list[int]] = {}
     for position, room in enumerate(rooms):
@@ -127,8 +127,8 @@ def kept_rooms(rooms: Iterable[Room]) -> Iterable[tuple[OwningFaculty, tuple[int
     return [(faculty, tuple(positions)) for faculty, positions in sorted(positions_by_faculty.items())]
 
 
-def rooms_of(rows: CatalogRows) -> tuple[Room, ...]:
-    """Deserialize rooms that were stored by `plain_rows` or `rows_of`."""
+def deserialize_rooms(rows: CatalogRows) -> tuple[Room, ...]:
+    """Deserialize rooms that were stored by `serialize_rooms_v1` or `serialize_rooms`."""
     rooms, words, _, reservations = rows
     if not words:
         return tuple(Room(*row) for row in rooms)
@@ -181,7 +181,7 @@ class CatalogInvalid(ValueError):
 class Catalog:
     """An immutable list of rooms with precomputed bitmasks for fast searches.
 
-    Create one with `listed`, `of`, `relisted` or `from_rows`. A position is a room's index in the catalog. A joined
+    Create one with `listed`, `of`, `with_room_list` or `from_rows`. A position is a room's index in the catalog. A joined
     room combines several single rooms.
 
     - `rooms`, `ids`: indexed by position, including joined and missing rooms
@@ -215,10 +215,10 @@ class Catalog:
 
     def __post_init__(self) -> None:
         if not self.building_from:
-            object.__setattr__(self, "building_from", _building_from(self.building_at, self.every))
+            object.__setattr__(self, "building_from", _lowest_building_from_position(self.building_at, self.every))
 
     @staticmethod
-    def listed(rooms: Iterable[Room]) -> Catalog:
+    def in_given_order(rooms: Iterable[Room]) -> Catalog:
         """Build a catalog in the order of `rooms`, with joined (combined) rooms last. Raises CatalogInvalid."""
         return _validate_and_build(tuple(sorted(rooms, key=lambda room: bool(room.parts))), frozenset())
 
@@ -233,9 +233,9 @@ class Catalog:
     @staticmethod
     def from_rows(rows: CatalogRows) -> Catalog:
         """Rebuild a catalog from its stored `rows`."""
-        return _build(rooms_of(rows), frozenset(rows.missing), _id_of(rows))
+        return _build(deserialize_rooms(rows), frozenset(rows.missing), _catalog_id_of(rows))
 
-    def relisted(self, listed: Catalog, renamed: Mapping[str, str] | None = None) -> Catalog:
+    def with_room_list(self, listed: Catalog, renamed: Mapping[str, str] | None = None) -> Catalog:
         """Return the catalog that results from replacing this catalog's rooms with those of `listed`.
 
         Existing rooms keep their positions, new rooms are appended, and rooms that are no longer listed become missing.
@@ -244,17 +244,17 @@ class Catalog:
         """
         renamed = renamed or {}
         names = {new_id: old_id for old_id, new_id in renamed.items()} | dict(renamed)
-        offered_rooms = {room.id: room for room in listed.offered}
+        offered_rooms = {room.id: room for room in listed.current_rooms}
         rooms = []
         for room in self.rooms:
             parts = tuple(names.get(part, part) for part in room.parts)
             renamed_room = room._replace(id=names.get(room.id, room.id), parts=parts)
             rooms.append(offered_rooms.pop(renamed_room.id, renamed_room))
-        listed_ids = {room.id for room in listed.offered}
+        listed_ids = {room.id for room in listed.current_rooms}
         missing_positions = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
         return _validate_and_build((*rooms, *offered_rooms.values()), missing_positions)
 
-    def has_still(self, position: int, before: Catalog) -> bool:
+    def has_unchanged_room(self, position: int, before: Catalog) -> bool:
         """Return whether the room at `position` in the older catalog `before` is still listed and unchanged.
 
         Only its kind (classroom or lab) and the rooms that it combines are compared.
@@ -263,29 +263,29 @@ class Catalog:
         return position not in self.missing and (kind, parts) == (before.rooms[position].kind, before.bits[position])
 
     @property
-    def offered(self) -> Sequence[Room]:
+    def current_rooms(self) -> Sequence[Room]:
         """The rooms that have not been removed from the term."""
         if not self.missing:
             return self.rooms
         return [room for position, room in enumerate(self.rooms) if position not in self.missing]
 
     @property
-    def single(self) -> Sequence[Room]:
+    def single_rooms(self) -> Sequence[Room]:
         """The individual rooms still in the term, without joined rooms (combinations of several rooms)."""
-        return [room for room in self.offered if not room.parts]
+        return [room for room in self.current_rooms if not room.parts]
 
-    def singles(self, positions: tuple[int, ...]) -> int:
+    def count_single_rooms(self, positions: tuple[int, ...]) -> int:
         """Count the individual rooms at these catalog positions.
 
         A joined room counts once per room that it combines.
         """
         return sum(len(self.rooms[position].parts) or 1 for position in positions)
 
-    def open_to(self, faculty_id: int) -> int:
+    def rooms_open_to(self, faculty_id: int) -> int:
         """Return the bitmask of rooms that a faculty may use. Bits beyond the last room are also set."""
         return ~self.kept | self.kept_for.get(faculty_id, 0)
 
-    def keepers(self, rooms: int) -> tuple[str, ...]:
+    def owning_faculties(self, rooms: int) -> tuple[str, ...]:
         """Return the names of the faculties for which any of these rooms is reserved."""
         room_owners = (self.rooms[position].kept_for for position in positions_in(rooms & self.kept))
         return tuple(dict.fromkeys(faculty.faculty for faculties in room_owners for faculty in faculties))
@@ -298,7 +298,7 @@ class Catalog:
     @property
     def rows(self) -> CatalogRows:
         """The catalog in the format stored in its event."""
-        return _rows(self.rooms, self.missing)
+        return _serialize_compatibly(self.rooms, self.missing)
 
     def names(self, positions: tuple[int, ...]) -> tuple[str, ...]:
         """Return the ids of the rooms at these catalog positions."""
@@ -318,13 +318,13 @@ def _sort_key(room: Room) -> tuple[bool, str, str]:
     return bool(room.parts), room.building, room.id
 
 
-def _rows(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
+def _serialize_compatibly(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
     is_plain = not missing_positions and not any(room.labels or room.parts or room.kept_for for room in rooms)
     return (
-        plain_rows(rooms)
+        serialize_rooms_v1(rooms)
         if is_plain and list(rooms) == sorted(rooms, key=_sort_key)
-        else rows_of(rooms, missing_positions)
+        else serialize_rooms(rooms, missing_positions)
     )
 
 
@@ -333,17 +333,17 @@ def _pack(rows: CatalogRows) -> bytes:
     return data
 
 
-def _id_of(rows: CatalogRows) -> str:
+def _catalog_id_of(rows: CatalogRows) -> str:
     return sha256(_pack(rows)).hexdigest()[:32]
 
 
 def _validate_and_build(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Catalog:
-    if problems := [*_size_problems(rooms), *_join_problems(rooms, missing_positions)]:
+    if problems := [*_size_problems(rooms), *_joined_room_problems(rooms, missing_positions)]:
         raise CatalogInvalid(problems)
-    rows = _rows(rooms, missing_positions)
+    rows = _serialize_compatibly(rooms, missing_positions)
     if (size_bytes := len(_pack(rows))) > _CATALOG_BYTES_MAX:
         raise CatalogInvalid([f"the catalog is too large: {size_bytes} bytes, but the limit is {_CATALOG_BYTES_MAX}"])
-    return _build(rooms, missing_positions, _id_of(rows))
+    return _build(rooms, missing_positions, _catalog_id_of(rows))
 
 
 def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
@@ -358,7 +358,7 @@ def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
         yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
 
 
-def _join_problems(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Iterable[str]:
+def _joined_room_problems(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Iterable[str]:
     """Yield an error message for each invalid joined room (a combination of rooms), ignoring removed rooms."""
     offered_rooms = [room for position, room in enumerate(rooms) if position not in missing_positions]
     single_rooms = {room.id: room for room in offered_rooms if not room.parts}
@@ -389,7 +389,7 @@ def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_i
     all_rooms = sum(bits[position] for position in single_positions)
     labs = sum(bits[position] for position in single_positions if rooms[position].kind == LAB)
     kept_for: dict[int, int] = {}
-    for faculty, positions in kept_rooms(rooms):
+    for faculty, positions in reserved_rooms_by_faculty(rooms):
         reserved_rooms = sum(_BITS[position] for position in positions)
         kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | reserved_rooms
     index: dict[str, int] = {}
@@ -404,7 +404,7 @@ def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_i
         labs=labs,
         total=len(single_positions),
         labs_total=labs.bit_count(),
-        buildings=tuple(_buildings(index, building_at, all_rooms, labs)),
+        buildings=tuple(_build_buildings(index, building_at, all_rooms, labs)),
         building_at=building_at,
         missing=missing_positions,
         is_joined=is_joined,
@@ -413,7 +413,9 @@ def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_i
     )
 
 
-def _buildings(names: Iterable[str], building_at: tuple[int, ...], all_rooms: int, labs: int) -> Iterable[Building]:
+def _build_buildings(
+    names: Iterable[str], building_at: tuple[int, ...], all_rooms: int, labs: int
+) -> Iterable[Building]:
     room_masks = [0] * len(set(building_at))
     for position, building in enumerate(building_at):
         room_masks[building] |= _BITS[position]
@@ -423,7 +425,7 @@ def _buildings(names: Iterable[str], building_at: tuple[int, ...], all_rooms: in
         yield Building(name, base, (room_mask & ~labs) >> base, (room_mask & labs) >> base)
 
 
-def _building_from(building_at: tuple[int, ...], all_rooms: int) -> tuple[int, ...]:
+def _lowest_building_from_position(building_at: tuple[int, ...], all_rooms: int) -> tuple[int, ...]:
     lowest_index, building_indexes = len(building_at), []
     for position in range(len(building_at) - 1, -1, -1):
         if all_rooms >> position & 1:
@@ -456,10 +458,10 @@ def _parse_room(row: Mapping[str, str]) -> Room | str:
     )
     is_number = seats.isascii() and seats.isdigit() and len(seats) <= 6
     room = Room(room_id, kind, building, int(seats) if is_number else -1)
-    return room_fault(room, seats) or room
+    return room_error(room, seats) or room
 
 
-def room_fault(room: Room, seats: str | None = None) -> str | None:
+def room_error(room: Room, seats: str | None = None) -> str | None:
     """Return an error message if a room is invalid, otherwise None. `seats` is the capacity as written in the input."""
     for name in ("id", "kind", "building"):
         if not is_name(value := getattr(room, name)):

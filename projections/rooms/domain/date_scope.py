@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requested_dates import has_met, span_on, stated_range
+from projections.rooms.domain.requested_dates import has_past_meeting, span_on, stated_range
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -36,14 +36,14 @@ class DateScope(NamedTuple):
             times = requested_times(calendar, requirements.times) & calendar.days(today, today)
             meetings = DatedTimes(times, requirements.times, calendar).occurrences()
             if ends := [meeting.end for meeting in meetings if meeting.end <= minute]:
-                return self.after(max(ends), calendar)
+                return self.from_minute(max(ends), calendar)
         if not self.is_default or calendar is None or self.first is None:
             return self
-        if requirements.hours and has_met(requirements.times, calendar, self.first):
+        if requirements.hours and has_past_meeting(requirements.times, calendar, self.first):
             return self
         return WHOLE if self.last is None else DateScope(calendar.days(None, self.last), None, self.last)
 
-    def after(self, minute: int, calendar: TermCalendar) -> DateScope:
+    def from_minute(self, minute: int, calendar: TermCalendar) -> DateScope:
         """Return the scope from this time of today on."""
         assert self.now is not None
         today = self.now.day
@@ -70,7 +70,7 @@ def date_scope(
     start, end = stated_range(first, last, calendar)
     is_today_partly_over = start is None and today is not None and today in calendar and since_minute >= SLOT_MINUTES
     now = Occurrence(today, 0, since_minute) if today and is_today_partly_over else None
-    if start is None and today is not None and calendar.has_past(today):
+    if start is None and today is not None and calendar.has_past_days(today):
         if end is not None and end < today:
             raise InvalidDates(f"the last day, {end}, is over; give a first day too")
         return DateScope(calendar.days(today, end), today, end, is_default=True, now=now)

@@ -7,9 +7,9 @@ from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple
 
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of, week_set
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, occupied
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, times_within_term
 
 
 class DatedTimes(NamedTuple):
@@ -26,10 +26,10 @@ class DatedTimes(NamedTuple):
     @property
     def times(self) -> Times:
         """The times that take effect: within the term and, for weekly meetings, outside its breaks."""
-        return occupied(self.calendar, self.stored, is_weekly(self.hours))
+        return times_within_term(self.calendar, self.stored, is_weekly(self.hours))
 
     @property
-    def is_whole(self) -> bool:
+    def covers_all_times(self) -> bool:
         """Whether these are all of the request's times or, for a closure, the whole term."""
         return self.times == self._replace(stored=Times.of(self.hours)).times
 
@@ -69,7 +69,7 @@ def times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: dat
     if calendar is not None and day not in calendar:
         return ()
     midnight = day.weekday() * SLOTS_A_DAY
-    weeks = ALL_WEEKS if calendar is None else week_set([calendar.week_of(day)])
-    on_day = occupied(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
+    weeks = ALL_WEEKS if calendar is None else week_mask([calendar.week_of(day)])
+    on_day = times_within_term(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
     spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
     return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)

@@ -31,13 +31,13 @@ class Booking(NamedTuple):
     calendar: TermCalendar | None
     released: Times = NEVER
 
-    def dated(self, times: Times) -> DatedTimes:
+    def dated_times(self, times: Times) -> DatedTimes:
         return DatedTimes(times, self.requirements.times, self.calendar)
 
     @property
     def meetings(self) -> Times:
         """The meetings that take place, with or without a room."""
-        return self.dated(Times.of(self.requirements.times) - self.released).times
+        return self.dated_times(Times.of(self.requirements.times) - self.released).times
 
     def rooms_during(self, times: Times) -> dict[Room, Times]:
         """Return the part of `times` at which the booking has each of its rooms."""
@@ -112,7 +112,7 @@ def effect_between(before: Booking, after: Booking, today: date | None = None) -
     room_changes = [] if before.calendar != after.calendar else list(_room_changes(before, after, common_times))
     added_times = after.meetings - common_times
     relevant_times = after.meetings
-    if today is not None and after.calendar is not None and after.calendar.has_past(today):
+    if today is not None and after.calendar is not None and after.calendar.has_past_days(today):
         changed_times = union(change.when.stored for change in room_changes) | added_times
         relevant_times &= after.calendar.days(today) | changed_times
     requirements = after.requirements
@@ -124,10 +124,10 @@ def effect_between(before: Booking, after: Booking, today: date | None = None) -
         old_requirements=before.requirements,
         requirements=requirements,
         calendar=after.calendar,
-        removed=_by_room(before, before.meetings - old_common),
-        added=_by_room(after, added_times),
+        removed=_meetings_by_room(before, before.meetings - old_common),
+        added=_meetings_by_room(after, added_times),
         moved=room_changes,
-        unplaced=after.dated(times_without_room) if times_without_room else None,
+        unplaced=after.dated_times(times_without_room) if times_without_room else None,
         over_capacity=[
             room.id
             for room, times in after.rooms_during(relevant_times).items()
@@ -148,9 +148,9 @@ def _common_meetings(old_booking: Booking, new_booking: Booking) -> tuple[Times,
         # The term gets its first dates. Week numbers become dates, which the operator needs to check.
         is_tied_to_weeks = bool(weeks_in(new_booking.requirements.times))
         return old_booking.meetings, NEVER if is_tied_to_weeks else ALWAYS
-    if old_calendar is not None and calendar is not None and old_calendar.week_one != calendar.week_one:
-        common_times = old_calendar.convert(old_booking.meetings, calendar) & new_booking.meetings
-        return calendar.convert(common_times, old_calendar), common_times
+    if old_calendar is not None and calendar is not None and old_calendar.week_one_start != calendar.week_one_start:
+        common_times = old_calendar.convert_to_calendar(old_booking.meetings, calendar) & new_booking.meetings
+        return calendar.convert_to_calendar(common_times, old_calendar), common_times
     common_times = (
         unchanged_meetings(old_booking.requirements.times, new_booking.requirements.times)
         & old_booking.meetings
@@ -159,36 +159,36 @@ def _common_meetings(old_booking: Booking, new_booking: Booking) -> tuple[Times,
     return common_times, common_times
 
 
-def _by_room(booking: Booking, times: Times) -> list[Meetings]:
+def _meetings_by_room(booking: Booking, times: Times) -> list[Meetings]:
     rooms = booking.rooms_during(times)
-    meetings = [Meetings(room.id, booking.dated(room_times)) for room, room_times in rooms.items()]
+    meetings = [Meetings(room.id, booking.dated_times(room_times)) for room, room_times in rooms.items()]
     if roomless_times := times - union(rooms.values()):
-        meetings.append(Meetings(None, booking.dated(roomless_times)))
+        meetings.append(Meetings(None, booking.dated_times(roomless_times)))
     return meetings
 
 
 def _room_changes(old_booking: Booking, new_booking: Booking, times: Times) -> Iterator[RoomChange]:
     """Pair the rooms that meetings leave with those that they get, classrooms with classrooms and labs with labs."""
     for as_lab in (False, True):
-        old_rooms, new_rooms = (_rooms_for(booking, times, as_lab) for booking in (old_booking, new_booking))
-        arrivals = _subtract(new_rooms, _rooms_for(old_booking, times))
-        for room, departure in _subtract(old_rooms, _rooms_for(new_booking, times)).items():
+        old_rooms, new_rooms = (_times_by_room(booking, times, as_lab) for booking in (old_booking, new_booking))
+        arrivals = _subtract_times(new_rooms, _times_by_room(old_booking, times))
+        for room, departure in _subtract_times(old_rooms, _times_by_room(new_booking, times)).items():
             remaining_times = departure
             for destination in list(arrivals):
                 if remaining_times and (paired_times := remaining_times & arrivals[destination]):
-                    yield RoomChange(room, destination, new_booking.dated(paired_times))
+                    yield RoomChange(room, destination, new_booking.dated_times(paired_times))
                     remaining_times -= paired_times
                     arrivals[destination] -= paired_times
             if remaining_times:
-                yield RoomChange(room, None, new_booking.dated(remaining_times))
+                yield RoomChange(room, None, new_booking.dated_times(remaining_times))
         yield from (
-            RoomChange(None, destination, new_booking.dated(arrival))
+            RoomChange(None, destination, new_booking.dated_times(arrival))
             for destination, arrival in arrivals.items()
             if arrival
         )
 
 
-def _rooms_for(booking: Booking, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
+def _times_by_room(booking: Booking, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
     return {
         booking.catalog.ids[placement.room]: placement.times & times
         for placement in booking.placements
@@ -196,5 +196,5 @@ def _rooms_for(booking: Booking, times: Times, as_lab: bool | None = None) -> di
     }
 
 
-def _subtract(rooms: Mapping[str, Times], excluded_times: Mapping[str, Times]) -> dict[str, Times]:
+def _subtract_times(rooms: Mapping[str, Times], excluded_times: Mapping[str, Times]) -> dict[str, Times]:
     return {room: remainder for room, times in rooms.items() if (remainder := times - excluded_times.get(room, NEVER))}

@@ -27,7 +27,7 @@ Hours: TypeAlias = tuple[int, ...]
 """Meeting times as a flat, sorted tuple: the start slot and the exclusive end slot of each meeting.
 
 If the meetings apply only in some weeks, one more number is appended: the `Weeks` bitmask that all of them share
-(`in_weeks`), or the weeks of each meeting (`scheduled`). An empty tuple means all week, every week.
+(`restrict_to_weeks`), or the weeks of each meeting (`hours_from_spans`). An empty tuple means all week, every week.
 """
 
 Span: TypeAlias = tuple[int, int, Weeks]
@@ -35,7 +35,7 @@ Span: TypeAlias = tuple[int, int, Weeks]
 
 ALL_WEEKS: Final[Weeks] = (1 << WEEKS_MAX) - 1
 
-# The last number of `scheduled` times holds, from the lowest bit: the union of all weeks, whether the meetings skip
+# The last number of `hours_from_spans` times holds, from the lowest bit: the union of all weeks, whether the meetings skip
 # breaks, and the weeks of each meeting.
 _SKIPS_BREAKS: Final = 1 << WEEKS_MAX
 _FIRST_MEETING_BIT: Final = WEEKS_MAX + 1
@@ -53,7 +53,7 @@ HOURS_RULE: Final = (
 _MEETING: Final = re.compile(rf"({'|'.join(DAYS)}) (\d\d):([0-5][05])-(\d\d):([0-5][05])", re.ASCII)
 
 
-def week_set(numbers: Iterable[int]) -> Weeks:
+def week_mask(numbers: Iterable[int]) -> Weeks:
     """Return a bitmask with one bit for each of the given week numbers."""
     weeks = 0
     for number in numbers:
@@ -70,7 +70,7 @@ def each_week(weeks: Weeks) -> Sequence[Weeks]:
     return single_weeks
 
 
-def runs(weeks: Weeks) -> Sequence[tuple[int, int]]:
+def week_ranges(weeks: Weeks) -> Sequence[tuple[int, int]]:
     """Return the first and last week number of each range of consecutive weeks."""
     ranges: list[tuple[int, int]] = []
     for number in (week.bit_length() for week in each_week(weeks)):
@@ -81,24 +81,24 @@ def runs(weeks: Weeks) -> Sequence[tuple[int, int]]:
 
 def week_texts(weeks: Weeks) -> list[str]:
     """Format weeks as ranges for messages and exports: `1-7`, `9`."""
-    return [str(first) if first == last else f"{first}-{last}" for first, last in runs(weeks)]
+    return [str(first) if first == last else f"{first}-{last}" for first, last in week_ranges(weeks)]
 
 
-def weeks_of(texts: Iterable[str]) -> Weeks:
+def parse_week_ranges(texts: Iterable[str]) -> Weeks:
     """Parse week ranges such as `1-7` or `9`, in any order. Raises ValueError with WEEKS_RULE."""
     weeks = 0
     for text in texts:
         run = _RUN.fullmatch(text)
-        range_weeks = week_set(range(int(run[1]), int(run[2] or run[1]) + 1)) if run else 0
+        range_weeks = week_mask(range(int(run[1]), int(run[2] or run[1]) + 1)) if run else 0
         if not range_weeks or range_weeks & weeks:
             raise ValueError(WEEKS_RULE)
         weeks |= range_weeks
-    if not are_weeks(weeks):
+    if not are_valid_weeks(weeks):
         raise ValueError(WEEKS_RULE)
     return weeks
 
 
-def are_weeks(weeks: Weeks) -> bool:
+def are_valid_weeks(weeks: Weeks) -> bool:
     """Return whether the weeks are within WEEKS_MAX and form at most WEEK_TEXTS_MAX ranges."""
     first_weeks_of_ranges = weeks & ~(weeks << 1)
     return 0 <= weeks < 1 << WEEKS_MAX and first_weeks_of_ranges.bit_count() <= WEEK_TEXTS_MAX
@@ -109,13 +109,13 @@ def meetings(hours: Hours) -> Iterator[tuple[int, int]]:
     return zip(hours[::2], hours[1::2], strict=False)
 
 
-def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
+def restrict_to_weeks(hours: Hours, weeks: Weeks) -> Hours:
     """Restrict meeting times to a bitmask of term weeks; 0 leaves them unrestricted."""
     return (*hours, weeks) if weeks else hours
 
 
 @lru_cache(maxsize=8_192)
-def scheduled(spans: tuple[Span, ...], skips_breaks: bool) -> Hours:
+def hours_from_spans(spans: tuple[Span, ...], skips_breaks: bool) -> Hours:
     """Return the times of meetings that each have their own weeks. Meetings in different weeks may overlap."""
     packed_weeks = _SKIPS_BREAKS if skips_breaks else 0
     for index, (_, _, weeks) in enumerate(spans):
@@ -123,8 +123,8 @@ def scheduled(spans: tuple[Span, ...], skips_breaks: bool) -> Hours:
     return (*(slot for start, end, _ in spans for slot in (start, end)), packed_weeks)
 
 
-def is_scheduled(hours: Hours) -> bool:
-    """Return whether times come from `scheduled`, so that `meetings` and `weeks_in` only approximate them."""
+def has_weeks_per_meeting(hours: Hours) -> bool:
+    """Return whether times come from `hours_from_spans`, so that `meetings` and `weeks_in` only approximate them."""
     return len(hours) % 2 == 1 and hours[-1] > ALL_WEEKS
 
 
@@ -135,7 +135,7 @@ def is_weekly(hours: Hours) -> bool:
 
 def spans_of(hours: Hours) -> tuple[Span, ...]:
     """Return each meeting with the weeks in which it takes place."""
-    if not is_scheduled(hours):
+    if not has_weeks_per_meeting(hours):
         weeks = weeks_in(hours) or ALL_WEEKS
         return tuple((start, end, weeks) for start, end in meetings(hours))
     return tuple(
@@ -159,7 +159,7 @@ def slots(hours: Hours) -> Iterator[int]:
     return chain.from_iterable(starmap(range, meetings(hours)))
 
 
-def are_hours(hours: Hours) -> bool:
+def are_valid_hours(hours: Hours) -> bool:
     """Return whether the meetings are valid: sorted, not overlapping, each within one day, at most MEETINGS_MAX."""
     if len(hours) % 2 or len(hours) > 2 * MEETINGS_MAX:
         return False
@@ -171,11 +171,11 @@ def are_hours(hours: Hours) -> bool:
     return free_from <= SLOTS_A_WEEK
 
 
-def do_meet(one: Hours, other: Hours) -> bool:
+def hours_overlap(one: Hours, other: Hours) -> bool:
     """Return whether two sets of meeting times overlap. Empty times mean all week and overlap everything."""
     if not one or not other:
         return True
-    if is_scheduled(one) or is_scheduled(other):
+    if has_weeks_per_meeting(one) or has_weeks_per_meeting(other):
         pairs = product(spans_of(one), spans_of(other))
         return any(left[2] & right[2] and left[0] < right[1] and right[0] < left[1] for left, right in pairs)
     weeks = weeks_in(one), weeks_in(other)
@@ -196,7 +196,7 @@ def _slot_mask(hours: Hours) -> int:
 
 
 def sorted_hours(found: Iterable[tuple[int, int]]) -> Hours:
-    """Sort meetings into `Hours` and remove duplicates. Overlaps are not checked; use `are_hours` for that."""
+    """Sort meetings into `Hours` and remove duplicates. Overlaps are not checked; use `are_valid_hours` for that."""
     return tuple(chain.from_iterable(sorted(set(found))))
 
 
@@ -215,10 +215,10 @@ def _format_meeting(day: int, start: int, end: int) -> str:
 
 
 def _format_time_range(start: int, end: int) -> str:
-    return f"{clock(start * SLOT_MINUTES)}-{clock(end * SLOT_MINUTES)}"
+    return f"{format_time_of_day(start * SLOT_MINUTES)}-{format_time_of_day(end * SLOT_MINUTES)}"
 
 
-def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
+def weekdays_by_time(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
     """Group meetings by time of day: map (start, end), in five-minute slots from midnight, to their weekdays."""
     days = defaultdict[tuple[int, int], list[int]](list)
     for start, end in meetings(hours):
@@ -227,25 +227,25 @@ def by_times(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
     return days
 
 
-def hours_in_short(hours: Hours) -> str:
+def format_hours_compactly(hours: Hours) -> str:
     """Format meeting times compactly for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
     weeks = f" in weeks {', '.join(week_texts(weeks_in(hours)))}" if weeks_in(hours) else ""
     return (
         ", ".join(
             f"{' '.join(DAYS[day] for day in days)} {_format_time_range(*times)}"
-            for times, days in by_times(hours).items()
+            for times, days in weekdays_by_time(hours).items()
         )
         + weeks
     )
 
 
-def clock(minutes: int) -> str:
+def format_time_of_day(minutes: int) -> str:
     """Format minutes after midnight as a time from `00:00` to `24:00`."""
     hour, minute = divmod(minutes, 60)
     return f"{hour:02d}:{minute:02d}"
 
 
-def hours_of(texts: Iterable[str]) -> Hours:
+def parse_meeting_times(texts: Iterable[str]) -> Hours:
     """Parse meetings such as `MO 08:00-09:50`, in any order. Raises ValueError with HOURS_RULE."""
     spans: list[tuple[int, int]] = []
     for text in texts:
@@ -253,17 +253,17 @@ def hours_of(texts: Iterable[str]) -> Hours:
         if meeting is None:
             raise ValueError(HOURS_RULE)
         midnight = DAYS.index(meeting[1]) * SLOTS_A_DAY
-        start, end = (_slot(meeting[hour], meeting[hour + 1]) for hour in (2, 4))
+        start, end = (_slot_number(meeting[hour], meeting[hour + 1]) for hour in (2, 4))
         if end > SLOTS_A_DAY:
             raise ValueError(HOURS_RULE)
         spans.append((midnight + start, midnight + end))
     hours = sorted_hours(spans)
-    if len(hours) < 2 * len(spans) or not are_hours(hours):
+    if len(hours) < 2 * len(spans) or not are_valid_hours(hours):
         raise ValueError(HOURS_RULE)
     return hours
 
 
-def _slot(hour: str, minute: str) -> int:
+def _slot_number(hour: str, minute: str) -> int:
     return (int(hour) * 60 + int(minute)) // SLOT_MINUTES
 
 

@@ -35,7 +35,7 @@ _WORDS: Final = re.compile(r"[^\W_]+")
 
 
 @lru_cache(maxsize=4_096)
-def spelling(name: str) -> str:
+def normalize_name(name: str) -> str:
     """Normalize a name, removing differences in case, accents, spacing, dash characters and leading zeros."""
     words = " ".join(fold_for_search(normalize("NFKC", name)).split())
     return _LEADING_ZEROS.sub("", _DASH.sub("-", words))
@@ -53,7 +53,7 @@ def without_optional_zeros(name: str) -> str:
 
 def name_key(name: str) -> str:
     """Return a key for a section's name that ignores zeros, case and accents."""
-    return without_optional_zeros(spelling(name.strip()))
+    return without_optional_zeros(normalize_name(name.strip()))
 
 
 @lru_cache(maxsize=8_192)
@@ -63,14 +63,14 @@ def name_sort_key(name: str) -> tuple[str | int, ...]:
 
 
 @lru_cache(maxsize=4_096)
-def term_spelling(term: str) -> str:
-    """Normalize a term's name like `spelling`, also converting a trailing I, II or III to 1, 2 or 3."""
-    return _ROMAN.sub(lambda numeral: str(len(numeral.group())), spelling(term))
+def normalize_term_name(term: str) -> str:
+    """Normalize a term's name like `normalize_name`, also converting a trailing I, II or III to 1, 2 or 3."""
+    return _ROMAN.sub(lambda numeral: str(len(numeral.group())), normalize_name(term))
 
 
 def are_alike(one: str, other: str) -> bool:
     """Return whether two program names are equal once normalized, or one is a course code that begins the other."""
-    shorter, longer = sorted((spelling(one), spelling(other)), key=len)
+    shorter, longer = sorted((normalize_name(one), normalize_name(other)), key=len)
     if shorter == longer:
         return True
     return bool(_CODE.fullmatch(shorter)) and longer.startswith(shorter) and not longer[len(shorter)].isalnum()
@@ -80,27 +80,27 @@ class SimilarNameIndex:
     """A set of names, indexed so that similar names can be found without a full scan."""
 
     def __init__(self, names: Iterable[str] = ()) -> None:
-        self._by_key: dict[str, dict[str, None]] = {}
+        self._names_by_key: dict[str, dict[str, None]] = {}
         for name in names:
             self.add(name)
 
     def add(self, name: str) -> None:
-        self._by_key.setdefault(course_key(name), {})[name] = None
+        self._names_by_key.setdefault(course_key(name), {})[name] = None
 
-    def alike(self, name: str) -> Sequence[str]:
+    def similar_names(self, name: str) -> Sequence[str]:
         """Return the known names that are similar to `name`, excluding `name` itself."""
-        candidates = self._by_key.get(course_key(name), ())
+        candidates = self._names_by_key.get(course_key(name), ())
         return [other for other in candidates if other != name and are_alike(name, other)]
 
 
 def course_key(name: str) -> str:
     """Return what similar names share: the course code that begins a name, or else its whole normalized spelling."""
-    normalized = spelling(name)
+    normalized = normalize_name(name)
     word = _WORDS.match(normalized)
     return word.group() if word and _CODE.fullmatch(word.group()) else normalized
 
 
-def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> dict[str, str]:
+def find_renamed_rooms(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = ()) -> dict[str, str]:
     """Return the rooms that a new room list certainly renames, as a map from old to new ids.
 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
@@ -120,10 +120,12 @@ def renamed(before: Catalog, listed: Catalog, said: Iterable[tuple[str, str]] = 
     return renames
 
 
-def perhaps_renamed(before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]) -> dict[str, str]:
-    """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`renamed`)."""
+def guess_renamed_rooms(
+    before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
+) -> dict[str, str]:
+    """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`find_renamed_rooms`)."""
     removed_rooms, added_rooms = _removed_and_added(before, listed)
-    buildings = {room.building for room in listed.offered}
+    buildings = {room.building for room in listed.current_rooms}
     unmatched_rooms = {name: room for name, room in added_rooms.items() if name not in known.values()}
     renames: dict[str, str] = {}
     for old_room in (removed_rooms[name] for name in rooms if name in removed_rooms and name not in known):
@@ -141,7 +143,7 @@ def perhaps_renamed(before: Catalog, listed: Catalog, known: Mapping[str, str], 
 
 def _removed_and_added(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
     """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
-    old_rooms, new_rooms = ({room.id: room for room in catalog.offered} for catalog in (old_catalog, new_catalog))
+    old_rooms, new_rooms = ({room.id: room for room in catalog.current_rooms} for catalog in (old_catalog, new_catalog))
     return (
         {name: room for name, room in old_rooms.items() if name not in new_rooms},
         {name: room for name, room in new_rooms.items() if name not in old_rooms},
@@ -158,9 +160,9 @@ def _are_alike(room_id: str, other_id: str) -> bool:
 
     They must contain the same numbers. If `room_id` has no numbers, either id must contain all words of the other.
     """
-    if numbers := _NUMBERS.findall(spelling(room_id)):
-        return numbers == _NUMBERS.findall(spelling(other_id))
-    words, other_words = (set(_WORDS.findall(spelling(name))) for name in (room_id, other_id))
+    if numbers := _NUMBERS.findall(normalize_name(room_id)):
+        return numbers == _NUMBERS.findall(normalize_name(other_id))
+    words, other_words = (set(_WORDS.findall(normalize_name(name))) for name in (room_id, other_id))
     return words <= other_words or other_words <= words
 
 

@@ -6,7 +6,15 @@ from functools import lru_cache
 from hashlib import blake2b
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, hours_of, is_weekly, week_texts, weeks_of
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    Weeks,
+    hour_texts,
+    is_weekly,
+    parse_meeting_times,
+    parse_week_ranges,
+    week_texts,
+)
 from projections.rooms.domain.requirements import (
     ANY,
     DatedSpan,
@@ -52,11 +60,11 @@ class Origin(NamedTuple):
     @staticmethod
     def of(requirements: Requirements) -> Origin:
         """Return the values of a row with these requirements."""
-        needs = digest("\n".join(sorted(requirements.needs)))
-        details = tuple((name, digest(text)) for name, text in requirements.details if text)
+        needs = short_digest("\n".join(sorted(requirements.needs)))
+        details = tuple((name, short_digest(text)) for name, text in requirements.details if text)
         return Origin(stated_times(requirements), requirements.seats, needs, details)
 
-    def stored(self) -> NamedTexts:
+    def to_stored(self) -> NamedTexts:
         texts = {
             "seats": str(self.seats),
             "needs": self.needs,
@@ -74,7 +82,7 @@ class Origin(NamedTuple):
 
     @staticmethod
     def from_stored(origin: NamedTexts) -> Origin | None:
-        """Reverse `stored`. Return None if there is no origin, or another program wrote it in a form of its own."""
+        """Reverse `to_stored`. Return None if there is no origin, or another program wrote it in a form of its own."""
         if not origin:
             return None
         texts = dict(origin)
@@ -102,7 +110,7 @@ class Origin(NamedTuple):
             return None
 
 
-def digest(text: str) -> str:
+def short_digest(text: str) -> str:
     return blake2b(text.encode(errors="replace"), digest_size=4).hexdigest() if text else ""
 
 
@@ -110,11 +118,13 @@ def stated_times(requirements: Requirements) -> Requirements:
     """Return only the meeting times as a row states them: without a default start, and without a series' exceptions."""
     is_series = is_weekly(requirements.times)
     dates = () if is_series else requirements.dates
-    return _times(requirements.hours, requirements.weeks, is_series, requirements.first, requirements.last, dates)
+    return _time_requirements(
+        requirements.hours, requirements.weeks, is_series, requirements.first, requirements.last, dates
+    )
 
 
 @lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
-def _times(
+def _time_requirements(
     hours: Hours, weeks: Weeks, is_series: bool, first: str, last: str, dates: tuple[DatedSpan, ...]
 ) -> Requirements:
     skips_breaks = is_series and bool(weeks)
@@ -137,9 +147,9 @@ def _time_texts(times: Requirements) -> NamedTexts:
 def _parse_times(hours: str, weeks: str, series: str, first: str, last: str, dates: str) -> Requirements:
     if not hours:
         return ANY
-    week_set = weeks_of(weeks.split(",")) if weeks else 0
+    week_set = parse_week_ranges(weeks.split(",")) if weeks else 0
     meetings = tuple(map(parse_dated_span, dates.split(","))) if dates else ()
-    return _times(hours_of(hours.split(",")), week_set, bool(series), first, last, meetings)
+    return _time_requirements(parse_meeting_times(hours.split(",")), week_set, bool(series), first, last, meetings)
 
 
 def _parse_member(text: str) -> tuple[int, int]:

@@ -2,7 +2,7 @@
 
 A time is a five-minute slot of a numbered week, so these sets do not depend on the term's calendar. "Every week" is
 weeks 1 to WEEKS_MAX. "Every week except 7 and 8" is therefore an ordinary set that still applies if the term is
-extended. `term_calendar.occupied` reduces a set to the days on which it takes effect.
+extended. `term_calendar.times_within_term` reduces a set to the days on which it takes effect.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_WEEK,
     Hours,
     Weeks,
-    are_hours,
-    are_weeks,
+    are_valid_hours,
+    are_valid_weeks,
+    has_weeks_per_meeting,
     hour_texts,
-    in_weeks,
-    is_scheduled,
-    runs,
+    restrict_to_weeks,
     sorted_hours,
     spans_of,
+    week_ranges,
     week_texts,
 )
 from projections.rooms.domain.meeting_times import Span as Span
@@ -50,12 +50,12 @@ class Period(NamedTuple):
 
     @property
     def is_valid(self) -> bool:
-        return bool(self.hours or self.weeks) and are_hours(self.hours) and are_weeks(self.weeks)
+        return bool(self.hours or self.weeks) and are_valid_hours(self.hours) and are_valid_weeks(self.weeks)
 
     @property
     def times(self) -> Hours:
         """The period in the format of `Requirements.times`."""
-        return in_weeks(self.hours or WHOLE_DAYS, self.weeks)
+        return restrict_to_weeks(self.hours or WHOLE_DAYS, self.weeks)
 
     def texts(self) -> dict[str, list[str]]:
         """Return `hours` and `weeks` as formatted in exports, omitting the one that is not restricted."""
@@ -76,7 +76,7 @@ class Times:
     @lru_cache(maxsize=4_096)
     def of(hours: Hours) -> Times:
         """Return the times of a request (`Requirements.times`). A request without hours has all times."""
-        if is_scheduled(hours):
+        if has_weeks_per_meeting(hours):
             return Times.of_spans(spans_of(hours))
         return Times(_merge_spans(spans_of(hours or WHOLE_DAYS)))
 
@@ -105,7 +105,7 @@ class Times:
         return _combine(self, other, or_)
 
     def __sub__(self, other: Times) -> Times:
-        return _combine(self, other, _without)
+        return _combine(self, other, _subtract_weeks)
 
     def overlaps(self, other: Times) -> bool:
         return any(other.weeks_during(start, end) & weeks for start, end, weeks in self.spans)
@@ -147,7 +147,7 @@ class Times:
 
 @lru_cache(maxsize=4_096)  # the sections that one correction moves have few distinct times
 def _combine(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
-    left_changes, right_changes = _changes_of_weeks(left), _changes_of_weeks(right)
+    left_changes, right_changes = _weeks_by_boundary(left), _weeks_by_boundary(right)
     spans, left_weeks, right_weeks = [], 0, 0
     for start, end in pairwise(sorted(left_changes.keys() | right_changes.keys())):
         left_weeks, right_weeks = left_changes.get(start, left_weeks), right_changes.get(start, right_weeks)
@@ -155,12 +155,12 @@ def _combine(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Week
     return Times(_merge_spans(spans))
 
 
-def _changes_of_weeks(times: Times) -> dict[int, Weeks]:
+def _weeks_by_boundary(times: Times) -> dict[int, Weeks]:
     """Map each slot at which a span starts or ends to the weeks that apply from then on."""
     return {end: 0 for _, end, _ in times.spans} | {start: weeks for start, _, weeks in times.spans}
 
 
-def _without(weeks: Weeks, excluded_weeks: Weeks) -> Weeks:
+def _subtract_weeks(weeks: Weeks, excluded_weeks: Weeks) -> Weeks:
     return weeks & ~excluded_weeks
 
 
@@ -181,7 +181,7 @@ def _merge_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
 
 def _split_weeks(weeks: Weeks) -> Iterator[Weeks]:
     """Split weeks into sets of at most WEEK_TEXTS_MAX ranges."""
-    ranges = [(1 << last) - (1 << first - 1) for first, last in runs(weeks)]
+    ranges = [(1 << last) - (1 << first - 1) for first, last in week_ranges(weeks)]
     for index in range(0, len(ranges), WEEK_TEXTS_MAX):
         yield sum(ranges[index : index + WEEK_TEXTS_MAX])
 

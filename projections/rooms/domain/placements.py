@@ -93,7 +93,7 @@ def move_during(placements: Placements, hours: Hours, room: int | None, to: int 
     return Move(room, to, affected_times if placed_times == affected_times else affected_times & placed_times, as_lab)
 
 
-def moved(placements: Placements, moves: Sequence[Move]) -> Placements:
+def apply_moves(placements: Placements, moves: Sequence[Move]) -> Placements:
     """Apply moves simultaneously. A room that the allocation still has at other times keeps its purpose."""
     rooms = {placement.room: placement for placement in placements}
     for room, _, times, _ in moves:
@@ -119,7 +119,7 @@ def unchanged_meetings(before: Hours, after: Hours) -> Times:
     return Times.of_spans((start, end, weeks & old_weeks.get((start, end), 0)) for start, end, weeks in spans_of(after))
 
 
-def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placements:
+def reschedule_placements(placements: Placements, before: Hours, after: Hours) -> Placements:
     """Apply an amendment of the times.
 
     A room that served all meetings serves all new ones. Any other room keeps only its unchanged meetings.
@@ -134,7 +134,7 @@ def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placemen
     return tuple(placement for placement in adjusted_placements if placement.times)
 
 
-def coverage(sets: Iterable[Times], earlier: Iterable[Times] = ()) -> list[Times]:
+def times_by_overlap_count(sets: Iterable[Times], earlier: Iterable[Times] = ()) -> list[Times]:
     """Return the times that are in at least one of the sets, those in at least two, and so on while there are any.
 
     `earlier` is the result for further sets.
@@ -154,7 +154,7 @@ def coverage(sets: Iterable[Times], earlier: Iterable[Times] = ()) -> list[Times
 
 def unplaced_times(placements: Placements, hours: Hours) -> Times:
     """Return the times at which an allocation has no room, or fewer rooms than at its other times."""
-    levels = coverage(placement.times for placement in placements)
+    levels = times_by_overlap_count(placement.times for placement in placements)
     return Times.of(hours) - (levels[-1] if levels else NEVER)
 
 

@@ -22,14 +22,14 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
     Weeks,
-    are_hours,
-    are_weeks,
-    in_weeks,
-    runs,
-    scheduled,
+    are_valid_hours,
+    are_valid_weeks,
+    hours_from_spans,
+    restrict_to_weeks,
     sorted_hours,
     spans_of,
-    week_set,
+    week_mask,
+    week_ranges,
 )
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requirements import DatedSpan, Requirements
@@ -38,9 +38,9 @@ from projections.rooms.domain.term_calendar import (
     MeetingsOverlap,
     TermCalendar,
     is_weekly,
-    occupied,
     parse_date,
     requested_times,
+    times_within_term,
 )
 from projections.rooms.domain.tuple_compatibility import all_fields
 
@@ -56,14 +56,14 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
 
     Values without an effect, such as `since` before the term, are dropped, so that older releases can read the event.
     """
-    if not requirements.is_extended:
+    if not requirements.has_extended_fields:
         return requirements
-    changes = _changes_by_dates(_time_values(all_fields(requirements)), calendar)
+    changes = _fields_changed_by_dates(_time_values(all_fields(requirements)), calendar)
     return requirements._replace(**changes) if changes else requirements
 
 
 @lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
-def _changes_by_dates(time_values: tuple[Any, ...], calendar: TermCalendar | None) -> Mapping[str, Any]:
+def _fields_changed_by_dates(time_values: tuple[Any, ...], calendar: TermCalendar | None) -> Mapping[str, Any]:
     """Return those of the `_TIME_FIELDS` whose stored value differs from the requested one."""
     requested = dict(zip(_TIME_FIELDS, time_values, strict=True))
     resolved = _resolve_times(Requirements(**{name: requested[name] for name in _STATED_FIELDS}), calendar)
@@ -77,23 +77,23 @@ def _resolve_times(requirements: Requirements, calendar: TermCalendar | None) ->
         requirements = requirements._replace(term_start="")
     if not requirements.hours and not names_days:
         return requirements._replace(since="", skips_breaks=False)
-    counting = counting_calendar(requirements, calendar)
+    counting = week_numbering_calendar(requirements, calendar)
     if counting is None:
         if names_days:
             raise InvalidDates("the term has no dates yet; set them first, or request weeks instead of dates")
-        spans = spans_of(in_weeks(requirements.hours, requirements.weeks))
+        spans = spans_of(restrict_to_weeks(requirements.hours, requirements.weeks))
         return with_schedule(requirements._replace(since=""), spans, skips_breaks(requirements, spans, None))
     if requirements.dates:
         return _resolve_listed_dates(requirements._replace(since=""), counting)
     return _resolve_series(requirements, counting, is_dated=calendar is not None)
 
 
-def counting_calendar(requirements: Requirements, calendar: TermCalendar | None) -> TermCalendar | None:
+def week_numbering_calendar(requirements: Requirements, calendar: TermCalendar | None) -> TermCalendar | None:
     """Return the term's calendar or, if it has none, the longest term that begins on the request's `term_start`."""
     if calendar is not None or not requirements.term_start:
         return calendar
     first = parse_date(requirements.term_start)
-    return TermCalendar(first, TermCalendar(first, first).week_one + timedelta(weeks=WEEKS_MAX, days=-1))
+    return TermCalendar(first, TermCalendar(first, first).week_one_start + timedelta(weeks=WEEKS_MAX, days=-1))
 
 
 def _resolve_listed_dates(requirements: Requirements, calendar: TermCalendar) -> Requirements:
@@ -115,23 +115,23 @@ def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_da
     if is_dated and requirements.since and not (requirements.weeks or requirements.first):
         today = parse_date(requirements.since)
         has_ended = bool(requirements.last) and requirements.last < requirements.since
-        if not has_ended and has_met(scheduled(spans, is_series), calendar, today):
+        if not has_ended and has_past_meeting(hours_from_spans(spans, is_series), calendar, today):
             stated_requirements = requirements
             spans = regular_meetings(stated_requirements, calendar)
     if not spans:
-        raise InvalidDates(f"there is no meeting{stated_requirements.when}")
+        raise InvalidDates(f"there is no meeting{stated_requirements.times_suffix}")
     return with_schedule(stated_requirements, spans, is_series)
 
 
-def from_day(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:
+def limit_from_today(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:
     """Limit requirements that name no weeks and no first day, including those for all week, to `today` onward."""
     future_requirements = requirements._replace(since=str(today))
     return with_schedule(future_requirements, regular_meetings(future_requirements, calendar), bool(requirements.hours))
 
 
-def has_met(hours: Hours, calendar: TermCalendar, today: date) -> bool:
+def has_past_meeting(hours: Hours, calendar: TermCalendar, today: date) -> bool:
     """Return whether the term is running and one of these meetings took place before `today`."""
-    return calendar.has_past(today) and bool(requested_times(calendar, hours) - calendar.days(today))
+    return calendar.has_past_days(today) and bool(requested_times(calendar, hours) - calendar.days(today))
 
 
 def day_in_term(text: str, calendar: TermCalendar) -> date:
@@ -167,23 +167,23 @@ def whole_days(days: Iterable[date], calendar: TermCalendar) -> Times:
     weeks_by_day = [0] * len(DAYS)
     for day in days:
         if 1 <= (week := calendar.week_of(day)) <= WEEKS_MAX:
-            weeks_by_day[day.weekday()] |= week_set([week])
+            weeks_by_day[day.weekday()] |= week_mask([week])
     return ALWAYS.on_days(weeks_by_day)
 
 
 def regular_meetings(requirements: Requirements, calendar: TermCalendar) -> tuple[Span, ...]:
     """Return the meetings of a request's weekly pattern on the days of its series. Raises InvalidDates."""
     stated_range(requirements.first, requirements.last, calendar)
-    return within(spans_of(requirements.hours or WHOLE_DAYS), series_days(requirements, calendar))
+    return spans_overlapping(spans_of(requirements.hours or WHOLE_DAYS), series_days(requirements, calendar))
 
 
-def within(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
+def spans_overlapping(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
     """Return the meetings that overlap `times`."""
     clipped_spans = ((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans)
     return tuple(span for span in clipped_spans if span[2])
 
 
-def outside(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
+def spans_outside(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
     """Return the meetings that do not overlap `times`."""
     clipped_spans = ((start, end, weeks & ~times.weeks_during(start, end)) for start, end, weeks in spans)
     return tuple(span for span in clipped_spans if span[2])
@@ -196,25 +196,25 @@ def dated_spans(dates: Iterable[DatedSpan], calendar: TermCalendar) -> tuple[Spa
 
 def listed_dates(calendar: TermCalendar, spans: Iterable[Span], is_series: bool) -> tuple[DatedSpan, ...]:
     """List the meetings that take place by date."""
-    times = (occupied(calendar, Times((span,)), is_series) for span in spans)
+    times = (times_within_term(calendar, Times((span,)), is_series) for span in spans)
     return tuple(sorted((str(day), start, end) for day, start, end in chain(*map(calendar.occurrences, times))))
 
 
 def span_on(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
     """Return the meeting on one date, from `start` to `end` in minutes since midnight."""
     midnight = day.weekday() * SLOTS_A_DAY
-    return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_set([calendar.week_of(day)])
+    return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_mask([calendar.week_of(day)])
 
 
 def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
     """Return valid hours and weeks that cover these meetings, for programs that do not read dates."""
     hours = sorted_hours((start, end) for start, end, _ in spans)
-    if not are_hours(hours):  # meetings on different dates may overlap within the week
+    if not are_valid_hours(hours):  # meetings on different dates may overlap within the week
         by_day = groupby(sorted(spans), key=lambda span: span[0] // SLOTS_A_DAY)
         days = [list(day_spans) for _, day_spans in by_day]
         hours = sorted_hours((day_spans[0][0], max(end for _, end, _ in day_spans)) for day_spans in days)
     weeks = reduce(or_, (weeks for _, _, weeks in spans))
-    if not are_weeks(weeks):
+    if not are_valid_weeks(weeks):
         weeks = (1 << weeks.bit_length()) - (weeks & -weeks)
     return hours, weeks
 
@@ -234,7 +234,7 @@ def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: 
     if not requirements.weeks and not (requirements.first and requirements.last):
         return True
     count = sum(weeks.bit_count() for _, _, weeks in spans)
-    return count > 1 and bool(occupied(calendar, Times.of_spans(spans), class_days_only=True))
+    return count > 1 and bool(times_within_term(calendar, Times.of_spans(spans), class_days_only=True))
 
 
 def merged_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
@@ -252,8 +252,10 @@ def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: 
         raise InvalidDates(f"a request may meet at up to {SCHEDULE_MAX} different weekdays and times")
     if (overlap := overlapping_meeting(schedule)) is not None:
         day = DAYS[overlap[0] // SLOTS_A_DAY]
-        raise MeetingsOverlap(f"two meetings of the request overlap on {day} of week {runs(overlap[2])[0][0]}")
-    if schedule == spans_of(in_weeks(requirements.hours, requirements.weeks)) and (is_series or requirements.weeks):
+        raise MeetingsOverlap(f"two meetings of the request overlap on {day} of week {week_ranges(overlap[2])[0][0]}")
+    if schedule == spans_of(restrict_to_weeks(requirements.hours, requirements.weeks)) and (
+        is_series or requirements.weeks
+    ):
         return requirements._replace(schedule=(), skips_breaks=is_series and bool(requirements.weeks))
     return requirements._replace(schedule=schedule, skips_breaks=is_series)
 
@@ -279,11 +281,13 @@ def seats_during(requirements: Requirements, times: Times, calendar: TermCalenda
     """Return the largest enrollment of the meetings at `times`."""
     if not requirements.earlier_seats or calendar is None:
         return requirements.seats
-    occurrences = calendar.occurrences(occupied(calendar, times, is_weekly(requirements.times)))
+    occurrences = calendar.occurrences(times_within_term(calendar, times, is_weekly(requirements.times)))
     return max((requirements.seats_on(occurrence.day) for occurrence in occurrences), default=requirements.seats)
 
 
-def enrollments(requirements: Requirements, times: Times, calendar: TermCalendar | None) -> list[tuple[int, Times]]:
+def times_by_enrollment(
+    requirements: Requirements, times: Times, calendar: TermCalendar | None
+) -> list[tuple[int, Times]]:
     """Divide `times` by the enrollment on their dates, and return each enrollment with its part."""
     if not requirements.earlier_seats or calendar is None:
         return [(requirements.seats, times)]
@@ -295,13 +299,13 @@ def enrollments(requirements: Requirements, times: Times, calendar: TermCalendar
     return [(seats, part) for seats, part in (*parts, (requirements.seats, times)) if part]
 
 
-def as_retry_of(stored: Requirements, requested: Requirements, calendar: TermCalendar | None) -> Requirements:
+def normalize_for_retry(stored: Requirements, requested: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Return `requested` in the form in which its `identity` can be compared with that of a stored request.
 
     Older releases rounded dates to weeks, so the same list row has dates in one release and none in another. The
     dates are then ignored, provided that they round to the request's weeks.
     """
-    if not stored.is_extended and not requested.is_extended:
+    if not stored.has_extended_fields and not requested.has_extended_fields:
         return requested
     if requested.dates and requested.dates == stored.dates and not (requested.hours or stored.skips_breaks):
         # The term's dates may have changed since, so these dates cannot be converted to weeks again.
@@ -318,11 +322,11 @@ def as_retry_of(stored: Requirements, requested: Requirements, calendar: TermCal
 
 
 def _rounds_to_weeks(requirements: Requirements, term_calendar: TermCalendar | None) -> bool:
-    calendar = counting_calendar(requirements, term_calendar)
+    calendar = week_numbering_calendar(requirements, term_calendar)
     if calendar is None:
         return False
     if requirements.dates:
         return True  # their hours and weeks are compared in any case
     first, last = stated_range(requirements.first, requirements.last, calendar)
-    spanned = week_set(range(calendar.week_of(first or calendar.first), calendar.week_of(last or calendar.last) + 1))
+    spanned = week_mask(range(calendar.week_of(first or calendar.first), calendar.week_of(last or calendar.last) + 1))
     return not (requirements.weeks or reduce(or_, calendar.class_days)) & ~spanned

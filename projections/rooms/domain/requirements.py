@@ -11,14 +11,14 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
     Weeks,
-    clock,
+    format_time_of_day,
     hour_texts,
-    hours_of,
-    in_weeks,
-    scheduled,
+    hours_from_spans,
+    parse_meeting_times,
+    parse_week_ranges,
+    restrict_to_weeks,
     spans_of,
     week_texts,
-    weeks_of,
 )
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
@@ -102,7 +102,7 @@ class Requirements(NamedTuple):
         phrases = [f"{self.seats} seats", *self.needs] if self.seats else self.needs
         return " and ".join((", ".join(phrases[:-1]), phrases[-1])) if len(phrases) > 1 else "".join(phrases)
 
-    def told(self) -> dict[str, Any]:
+    def to_message_fields(self) -> dict[str, Any]:
         """Return the non-empty fields as a dict, with times and dates formatted as in messages."""
         fields = self._asdict() | {
             "hours": hour_texts(self.hours),
@@ -115,7 +115,7 @@ class Requirements(NamedTuple):
         }
         return {name: value for name, value in fields.items() if value}
 
-    def stored(self, shortest: int = 0) -> tuple[Any, ...]:
+    def to_stored(self, shortest: int = 0) -> tuple[Any, ...]:
         """Return the form in which requirements are stored and hashed: the fields without trailing defaults.
 
         Appending a field to the class therefore changes no stored bytes, digest or id. At least `shortest` fields are
@@ -128,7 +128,7 @@ class Requirements(NamedTuple):
 
     @staticmethod
     def from_stored(values: tuple[Any, ...]) -> Requirements:
-        """Reverse `stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
+        """Reverse `to_stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
         if len(values) > len(_DEFAULTS):
             from es.machine import UnknownEvent  # clients do not otherwise need the kernel
 
@@ -136,7 +136,7 @@ class Requirements(NamedTuple):
         return Requirements(*values)
 
     @property
-    def is_extended(self) -> bool:
+    def has_extended_fields(self) -> bool:
         """Whether any field after `also` is set, which needs version 6 of `Reserved` and `Denied`."""
         return len(self) > FLAT_FIELDS
 
@@ -153,9 +153,11 @@ class Requirements(NamedTuple):
     def times(self) -> Hours:
         """The exact meetings: their weekly times combined with the term weeks in which each takes place."""
         if len(self) <= FLAT_FIELDS or not (self.schedule or self.skips_breaks):
-            return in_weeks(self.hours, self.weeks)
+            return restrict_to_weeks(self.hours, self.weeks)
         if self.schedule or (self.hours and self.weeks):
-            return scheduled(self.schedule or spans_of(in_weeks(self.hours, self.weeks)), self.skips_breaks)
+            return hours_from_spans(
+                self.schedule or spans_of(restrict_to_weeks(self.hours, self.weeks)), self.skips_breaks
+            )
         return self.hours
 
     @property
@@ -164,7 +166,7 @@ class Requirements(NamedTuple):
         return len(self.schedule) == 1 and not self.schedule[0][2]
 
     @property
-    def when(self) -> str:
+    def times_suffix(self) -> str:
         """The meeting times as a message suffix, such as ` at MO 08:00-09:50`; empty for all week."""
         if self.dates and not self.skips_breaks:
             return f" on {', '.join(map(dated_span_text, self.dates))}"
@@ -232,23 +234,23 @@ def span_text(span: Span) -> str:
 def parse_span(text: str) -> Span:
     """Parse the output of `span_text`. Raises ValueError."""
     meeting, week_ranges = text.rsplit(" ", 1)
-    start, end = hours_of([meeting])
+    start, end = parse_meeting_times([meeting])
     if week_ranges == NO_WEEKS:
         return start, end, 0
     weeks = 0
-    for week_range in week_ranges.split(","):  # a schedule may have more ranges than `weeks_of` allows at once
-        weeks |= weeks_of([week_range])
+    for week_range in week_ranges.split(","):  # a schedule may have more ranges than `parse_week_ranges` allows at once
+        weeks |= parse_week_ranges([week_range])
     return start, end, weeks
 
 
 def dated_span_text(meeting: DatedSpan) -> str:
     """Format one dated meeting: `2026-10-14 08:00-10:00`."""
     day, start, end = meeting
-    return f"{day} {clock(start)}-{clock(end)}"
+    return f"{day} {format_time_of_day(start)}-{format_time_of_day(end)}"
 
 
 def parse_dated_span(text: str) -> DatedSpan:
     """Parse the output of `dated_span_text`. Raises InvalidDates for a bad date, and ValueError for bad times."""
     day, _, times = text.partition(" ")
-    start, end = hours_of([f"{DAYS[0]} {times}"])
+    start, end = parse_meeting_times([f"{DAYS[0]} {times}"])
     return str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES

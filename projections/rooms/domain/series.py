@@ -21,10 +21,17 @@ from projections.rooms.domain.meeting_times import (
     each_week,
     sorted_hours,
     spans_of,
-    week_set,
+    week_mask,
 )
 from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Times, union
-from projections.rooms.domain.requested_dates import merged_spans, outside, series_days, span_on, whole_days, within
+from projections.rooms.domain.requested_dates import (
+    merged_spans,
+    series_days,
+    span_on,
+    spans_outside,
+    spans_overlapping,
+    whole_days,
+)
 from projections.rooms.domain.requirements import (
     DatedSpan,
     NamedTexts,
@@ -86,17 +93,17 @@ class Series:
         listed = set(map(occurrence_of, requirements.dates))
         if listed:
             series = replace(series, added=frozenset(listed.intersection(series.occurrences(spans))))
-            spans = outside(spans, series._times(series.added))
+            spans = spans_outside(spans, series._times_of(series.added))
             if not spans and not series.skips_breaks:
                 return series
         regular_days = days_touching(Times.of_spans(spans))
         days = series_days(requirements._replace(cancelled=()), calendar) | regular_days
         paused = whole_days(map(parse_date, requirements.cancelled), calendar) - regular_days
-        pattern = merged_spans((*spans, *outside(spans_of(requirements.hours), days - paused)))
+        pattern = merged_spans((*spans, *spans_outside(spans_of(requirements.hours), days - paused)))
         return replace(series, pattern=pattern, days=days, paused=paused)
 
-    def stored(self) -> NamedTexts:
-        moves = sorted((original, actual) for actual, original in self.moved.items())
+    def to_stored(self) -> NamedTexts:
+        moves = sorted((original, actual) for actual, original in self.moved_meetings.items())
         parts = {
             "added": map(_meeting_text, sorted(self.added)),
             "cancelled": [_meeting_text(key) for key in sorted(self.exceptions) if self.exceptions[key] is None],
@@ -121,11 +128,11 @@ class Series:
 
     def expand(self) -> tuple[Span, ...]:
         """Return the schedule. It includes the meetings in breaks, because the breaks may change."""
-        return merged_spans((*self.regular_spans, *map(self._span, self.irregular_meetings)))
+        return merged_spans((*self.regular_spans, *map(self._span_of, self.irregular_meetings)))
 
     @property
     def regular_spans(self) -> tuple[Span, ...]:
-        return outside(within(self.pattern, self.days - self.paused), self._times(self.exceptions))
+        return spans_outside(spans_overlapping(self.pattern, self.days - self.paused), self._times_of(self.exceptions))
 
     @property
     def irregular_meetings(self) -> list[Occurrence]:
@@ -137,27 +144,31 @@ class Series:
         return [meeting for meeting in self.occurrences(self.expand()) if self.meets_on(meeting.day)]
 
     @property
-    def moved(self) -> dict[Occurrence, Occurrence]:
+    def moved_meetings(self) -> dict[Occurrence, Occurrence]:
         """The original date and time of each moved meeting."""
         return {actual: original for original, actual in self.exceptions.items() if actual is not None}
 
     @property
     def cancelled_meetings(self) -> list[Occurrence]:
         """The cancelled meetings within the range that would take place."""
-        paused = set(self.occurrences(within(self.pattern, self.days & self.paused))) - self.exceptions.keys()
-        cancelled = {key for key, actual in self.exceptions.items() if actual is None and self._is_in(self.days, key)}
+        paused = (
+            set(self.occurrences(spans_overlapping(self.pattern, self.days & self.paused))) - self.exceptions.keys()
+        )
+        cancelled = {
+            key for key, actual in self.exceptions.items() if actual is None and self._overlaps_times(self.days, key)
+        }
         meetings = (paused | cancelled | self.cancelled_dates).difference(self.meetings)
         return sorted(meeting for meeting in meetings if self.meets_on(meeting.day))
 
     @property
     def latest_hours(self) -> Hours:
-        return sorted_hours((start, end) for start, end, weeks in self.pattern if weeks & week_set([WEEKS_MAX]))
+        return sorted_hours((start, end) for start, end, weeks in self.pattern if weeks & week_mask([WEEKS_MAX]))
 
     def meets_on(self, day: date) -> bool:
         return day in self.calendar and not (self.skips_breaks and self.calendar.break_on(day))
 
     def meetings_during(self, times: Times) -> list[Occurrence]:
-        return [meeting for meeting in self.meetings if self._is_in(times, meeting)]
+        return [meeting for meeting in self.meetings if self._overlaps_times(times, meeting)]
 
     def occurrences(self, spans: Iterable[Span]) -> list[Occurrence]:
         """List weekly meetings by date, including those outside the term."""
@@ -169,39 +180,39 @@ class Series:
                 meetings.append(Occurrence(self.calendar.date_of(week.bit_length(), weekday), *minutes))
         return sorted(meetings)
 
-    def _span(self, meeting: Occurrence) -> Span:
+    def _span_of(self, meeting: Occurrence) -> Span:
         return span_on(*meeting, self.calendar)
 
-    def _times(self, meetings: Iterable[Occurrence]) -> Times:
-        return Times.of_spans(merged_spans(map(self._span, meetings)))
+    def _times_of(self, meetings: Iterable[Occurrence]) -> Times:
+        return Times.of_spans(merged_spans(map(self._span_of, meetings)))
 
-    def _is_in(self, times: Times, meeting: Occurrence) -> bool:
-        start, end, week = self._span(meeting)
+    def _overlaps_times(self, times: Times, meeting: Occurrence) -> bool:
+        start, end, week = self._span_of(meeting)
         return bool(times.weeks_during(start, end) & week)
 
     def _is_in_pattern(self, meeting: Occurrence) -> bool:
-        start, end, week = self._span(meeting)
+        start, end, week = self._span_of(meeting)
         return any(span[:2] == (start, end) and span[2] & week for span in self.pattern)
 
     # -- Edits
 
     def with_hours(self, hours: Hours, scope: Times) -> Series:
         """Replace every pattern in `scope`."""
-        new_spans = outside(spans_of(hours), ALWAYS - scope)
+        new_spans = spans_outside(spans_of(hours), ALWAYS - scope)
         # On a day that is partly over, a meeting that has ended must not take place again at its new time.
         partial_days = days_touching(scope) - days_within(scope)
-        old_meetings = self.occurrences(within(self.pattern, partial_days))
-        new_meetings = self.occurrences(within(spans_of(hours), partial_days))
+        old_meetings = self.occurrences(spans_overlapping(self.pattern, partial_days))
+        new_meetings = self.occurrences(spans_overlapping(spans_of(hours), partial_days))
         for old, new in pair_meetings(old_meetings, new_meetings).items():
-            if not self._is_in(scope, old):
-                new_spans = outside(new_spans, self._times([new]))
-        return self.with_pattern((*outside(self.pattern, scope), *new_spans))
+            if not self._overlaps_times(scope, old):
+                new_spans = spans_outside(new_spans, self._times_of([new]))
+        return self.with_pattern((*spans_outside(self.pattern, scope), *new_spans))
 
     def with_pattern(self, spans: Iterable[Span]) -> Series:
         """Replace the pattern. Exceptions follow their meetings, and a moved meeting without a partner is added."""
         series = replace(self, pattern=merged_spans(spans))
         exceptions, added = {}, set(self.added)
-        for original, successor in self.successors(series).items():
+        for original, successor in self.match_exceptions_to(series).items():
             actual = self.exceptions[original]
             if successor is not None:
                 exceptions[successor] = actual
@@ -209,16 +220,18 @@ class Series:
                 added.add(actual)
         return replace(series, exceptions=exceptions, added=frozenset(added))._without_overlaps()
 
-    def successors(self, new: Series) -> dict[Occurrence, Occurrence | None]:
+    def match_exceptions_to(self, new: Series) -> dict[Occurrence, Occurrence | None]:
         """Return the regular meeting of `new` that corresponds to each meeting with an exception, if there is one."""
         partners: dict[Occurrence, Occurrence] = {}
-        for week in {self._span(original)[2] for original in self.exceptions}:
-            partners |= pair_meetings(self._week_of(self, week), self._week_of(new, week))
+        for week in {self._span_of(original)[2] for original in self.exceptions}:
+            partners |= pair_meetings(self._meetings_in_week(self, week), self._meetings_in_week(new, week))
         return {original: partners.get(original) for original in sorted(self.exceptions)}
 
-    def _week_of(self, series: Series, week: int) -> list[Occurrence]:
+    def _meetings_in_week(self, series: Series, week: int) -> list[Occurrence]:
         meetings = self.occurrences((start, end, weeks & week) for start, end, weeks in series.pattern)
-        return [meeting for meeting in meetings if meeting in self.exceptions or self._is_in(self.days, meeting)]
+        return [
+            meeting for meeting in meetings if meeting in self.exceptions or self._overlaps_times(self.days, meeting)
+        ]
 
     def with_days(self, days: Times) -> Series:
         """Extend the range by these whole days."""
@@ -229,11 +242,11 @@ class Series:
         days = days_within(scope)
         series = self.cancel(scope - days)
         exceptions = dict(series.exceptions)
-        for actual, original in series.moved.items():
-            if self._is_in(days, actual):
+        for actual, original in series.moved_meetings.items():
+            if self._overlaps_times(days, actual):
                 exceptions[original] = None
         added, cancelled_dates = (
-            frozenset(meeting for meeting in meetings if not self._is_in(days, meeting))
+            frozenset(meeting for meeting in meetings if not self._overlaps_times(days, meeting))
             for meetings in (series.added, series.cancelled_dates)
         )
         return replace(
@@ -243,12 +256,12 @@ class Series:
     def cancel(self, scope: Times) -> Series:
         """Cancel each meeting whose actual date and time is in `scope`."""
         exceptions = dict(self.exceptions)
-        for original in self.occurrences(within(self.regular_spans, scope)):
+        for original in self.occurrences(spans_overlapping(self.regular_spans, scope)):
             exceptions[original] = None
-        for actual, original in self.moved.items():
-            if self._is_in(scope, actual):
+        for actual, original in self.moved_meetings.items():
+            if self._overlaps_times(scope, actual):
                 exceptions[original] = None
-        dates = frozenset(meeting for meeting in self.added if self._is_in(scope, meeting))
+        dates = frozenset(meeting for meeting in self.added if self._overlaps_times(scope, meeting))
         return replace(
             self, exceptions=exceptions, added=self.added - dates, cancelled_dates=self.cancelled_dates | dates
         )
@@ -277,14 +290,16 @@ class Series:
         """Let one cancelled or moved meeting take place at its original time. Raises InvalidDates."""
         if self.skips_breaks and (term_break := self.calendar.break_on(original.day)):
             raise InvalidDates(f"{original.day} is in the break {term_break.name}")
-        is_moved = self.exceptions.get(original) not in (None, original) and self._is_in(self.days, original)
+        is_moved = self.exceptions.get(original) not in (None, original) and self._overlaps_times(self.days, original)
         if not (is_moved and original not in self.meetings) and original not in self.cancelled_meetings:
             raise InvalidDates(f"{_meeting_text(original)} is not a cancelled or moved meeting of the series")
         if original in self.cancelled_dates and not is_moved:
             return replace(self, added=self.added | {original}, cancelled_dates=self.cancelled_dates - {original})
         day = self.calendar.days(original.day, original.day)
         # The day leaves its pause, so its other meetings must be cancelled one by one.
-        exceptions = dict.fromkeys(self.occurrences(within(self.pattern, self.paused & day))) | dict(self.exceptions)
+        exceptions = dict.fromkeys(self.occurrences(spans_overlapping(self.pattern, self.paused & day))) | dict(
+            self.exceptions
+        )
         del exceptions[original]
         return replace(self, paused=self.paused - day, exceptions=exceptions)
 
@@ -300,7 +315,7 @@ class Series:
         exceptions = {
             original: actual
             for original, actual in self.exceptions.items()
-            if actual != original or not self._is_in(running_days, original)
+            if actual != original or not self._overlaps_times(running_days, original)
         }
         return replace(self, exceptions=exceptions)
 
@@ -309,10 +324,10 @@ class Series:
         series = self._without_idle_moves()
         regular_times = Times.of_spans(series.regular_spans)
         exceptions = dict(series.exceptions)
-        for actual, original in series.moved.items():
-            if self._is_in(regular_times, actual):
+        for actual, original in series.moved_meetings.items():
+            if self._overlaps_times(regular_times, actual):
                 exceptions[original] = None
-        added = frozenset(meeting for meeting in series.added if not self._is_in(regular_times, meeting))
+        added = frozenset(meeting for meeting in series.added if not self._overlaps_times(regular_times, meeting))
         return replace(series, exceptions=exceptions, added=added)
 
 
@@ -330,7 +345,7 @@ def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[
 
 
 def days_touching(times: Times) -> Times:
-    return Times.of_spans(within(spans_of(WHOLE_DAYS), times))
+    return Times.of_spans(spans_overlapping(spans_of(WHOLE_DAYS), times))
 
 
 def days_within(times: Times) -> Times:
@@ -350,7 +365,7 @@ def _meeting_text(meeting: Occurrence) -> str:
 
 
 def _parse_series(texts: Mapping[str, str], calendar: TermCalendar) -> Series:
-    """Reverse `Series.stored`. Raises ValueError."""
+    """Reverse `Series.to_stored`. Raises ValueError."""
 
     def items(name: str) -> list[str]:
         return texts[name].split(";") if name in texts else []

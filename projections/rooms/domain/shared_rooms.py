@@ -7,7 +7,7 @@ from functools import lru_cache
 from projections.rooms.domain.catalog import Catalog, positions_in
 
 
-def same_rooms(rooms: int, source: Catalog, target: Catalog) -> int:
+def translate_room_mask(rooms: int, source: Catalog, target: Catalog) -> int:
     """Convert a bitmask of single rooms in the catalog `source` to one of the same rooms in `target`."""
     if source.catalog_id == target.catalog_id:
         return rooms

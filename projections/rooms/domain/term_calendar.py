@@ -139,7 +139,7 @@ class TermCalendar:
         return str(self.first), str(self.last), breaks
 
     @property
-    def week_one(self) -> date:
+    def week_one_start(self) -> date:
         """The day on which week 1 begins, which may precede the term."""
         return self.first if self.first.weekday() == _SUNDAY else self.first - timedelta(self.first.weekday())
 
@@ -152,11 +152,11 @@ class TermCalendar:
 
     def week_of(self, day: date) -> int:
         """Return the number of the week that contains a date."""
-        return (day - self.week_one).days // len(DAYS) + 1
+        return (day - self.week_one_start).days // len(DAYS) + 1
 
     def date_of(self, week: int, weekday: int) -> date:
         """Return the date of a weekday (0 for Monday) in a numbered week."""
-        start = self.week_one
+        start = self.week_one_start
         return start + timedelta(days=(weekday - start.weekday()) % len(DAYS), weeks=week - 1)
 
     def break_on(self, day: date) -> Break | None:
@@ -168,7 +168,9 @@ class TermCalendar:
         Raises InvalidDates if a date is outside the term or no time is selected.
         """
         if last < first:
-            raise InvalidDates(f"the end date, {last}, is before the start date, {first}", self._next_year(last, first))
+            raise InvalidDates(
+                f"the end date, {last}, is before the start date, {first}", self._suggest_other_year(last, first)
+            )
         for day in (first, last):
             if day not in self:
                 nearest = min(max(day, self.first), self.last)
@@ -196,20 +198,20 @@ class TermCalendar:
             weeks_by_day.append((1 << min(max(count, 0), WEEKS_MAX)) - 1 & -1 << max(skipped, 0))
         return ALWAYS.on_days(weeks_by_day)
 
-    def has_past(self, today: date) -> bool:
+    def has_past_days(self, today: date) -> bool:
         """Return whether the term is running and some of its days are over, so that changes apply from `today`."""
         return self.first < today <= self.last
 
     def overlaps(self, other: TermCalendar) -> bool:
         return self.first <= other.last and other.first <= self.last
 
-    def convert(self, times: Times, target: TermCalendar) -> Times:
+    def convert_to_calendar(self, times: Times, target: TermCalendar) -> Times:
         """Return the same dates and hours in the weeks of another term, without those outside either term.
 
         Each weekday is shifted separately, because one term's weeks may begin on Sunday and the other's on Monday.
         """
         spans = []
-        for start, end, weeks in occupied(self, times).spans:
+        for start, end, weeks in times_within_term(self, times).spans:
             weekday = start // SLOTS_A_DAY
             shift = (self.date_of(1, weekday) - target.date_of(1, weekday)).days // len(DAYS)
             spans.append((start, end, weeks << shift if shift >= 0 else weeks >> -shift))
@@ -230,7 +232,7 @@ class TermCalendar:
             for week in each_week(weeks):
                 yield Occurrence(self.date_of(week.bit_length(), weekday), *minutes)
 
-    def _next_year(self, day: date, earliest: date) -> date | None:
+    def _suggest_other_year(self, day: date, earliest: date) -> date | None:
         """Suggest a fix for a wrong year: the term's latest date with that day and month, if not before `earliest`."""
         days = (
             self.last - timedelta(days_back) for days_back in range((self.last - max(earliest, self.first)).days + 1)
@@ -261,7 +263,7 @@ def parse_break(fields: Sequence[str]) -> Break:
     return Break(parse_date(first), parse_date(last), name)
 
 
-def occupied(calendar: TermCalendar | None, times: Times, class_days_only: bool = False) -> Times:
+def times_within_term(calendar: TermCalendar | None, times: Times, class_days_only: bool = False) -> Times:
     """Return the part of `times` that takes effect: that within the term and, optionally, outside its breaks."""
     if calendar is None:
         return times
@@ -273,4 +275,4 @@ _on_days: Final = lru_cache(maxsize=8_192)(Times.on_days)
 
 def requested_times(calendar: TermCalendar | None, hours: Hours) -> Times:
     """Return the times at which a request with these hours (`Requirements.times`) needs its rooms."""
-    return occupied(calendar, Times.of(hours), is_weekly(hours))
+    return times_within_term(calendar, Times.of(hours), is_weekly(hours))

@@ -39,21 +39,21 @@ def transaction_id_of(request_id: str | bytes) -> str:
     return f"{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"
 
 
-def key_of(request_id: str | bytes) -> bytes:
+def request_id_key(request_id: str | bytes) -> bytes:
     """Return a transaction id's 16-byte lookup key: the UUID's bytes, or a truncated SHA-256 for any other id."""
     return request_id if isinstance(request_id, bytes) else sha256(request_id.encode()).digest()[:KEY_BYTES]
 
 
-def act_key(actor: str, request_id: str | bytes) -> bytes:
+def admin_command_key(actor: str, request_id: str | bytes) -> bytes:
     """Return the key under which an operator's command, such as a correction, is stored to detect retries.
 
-    It never collides with the key of a room request (`session_key`).
+    It never collides with the key of a room request (`transaction_lookup_key`).
     """
     id_bytes = request_id if isinstance(request_id, bytes) else request_id.encode()
     return ACT_KEY_PREFIX + blake2b(actor.encode() + b"\0" + id_bytes, digest_size=_DIGEST_BYTES).digest()
 
 
-def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
+def transaction_lookup_key(faculty_id: int, request_id: str | bytes) -> bytes:
     """Return the lookup key of a transaction, unique for each pair of faculty and request id.
 
     A key takes 21 bytes for a UUID and at most 45 for other ids. Long ids are replaced by a digest, because a faculty
@@ -67,8 +67,8 @@ def session_key(faculty_id: int, request_id: str | bytes) -> bytes:
     return (_DIGEST_KEY | faculty_id).to_bytes(5, "big") + blake2b(text, digest_size=_DIGEST_BYTES).digest()
 
 
-def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | bytes]:
-    """Decode a `session_key` into its faculty id and request id.
+def decode_lookup_key(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | bytes]:
+    """Decode a `transaction_lookup_key` into its faculty id and request id.
 
     The key of a long request id contains only a digest; `long_ids` maps such keys to their ids.
     """
@@ -79,5 +79,5 @@ def taker_of(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, str | byte
 
 
 def has_digest(key: bytes) -> bool:
-    """Return whether a `session_key` contains a digest instead of the request id itself."""
+    """Return whether a `transaction_lookup_key` contains a digest instead of the request id itself."""
     return key[0] == _DIGEST_KEY >> 32

@@ -37,7 +37,7 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         required_count = len(fields) - len(tuple_type._field_defaults)
         optional_defaults = tuple(tuple_type._field_defaults.values())
 
-        def shortest(cls: Any, values: tuple[Any, ...]) -> Any:
+        def without_trailing_defaults(cls: Any, values: tuple[Any, ...]) -> Any:
             for end, omitted in omissible[len(values)]:
                 if values[end:] == omitted:
                     return _new_tuple(cls, values[:end])
@@ -47,16 +47,16 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
             count = len(values)
             if keywords or not required_count <= count <= len(fields):
-                return shortest(cls, create(cls, *values, **keywords))
+                return without_trailing_defaults(cls, create(cls, *values, **keywords))
             if count <= length:
                 return _new_tuple(cls, values + optional_defaults[count - required_count : length - required_count])
-            return shortest(cls, values if count in omissible else values + defaults[count - length :])
+            return without_trailing_defaults(cls, values if count in omissible else values + defaults[count - length :])
 
         def _make(cls: Any, values: Iterable[Any]) -> Any:
             values = tuple(values)
             if len(values) == length:
                 return _new_tuple(cls, values)
-            return shortest(cls, values) if len(values) in omissible else make(values)
+            return without_trailing_defaults(cls, values) if len(values) in omissible else make(values)
 
         def _asdict(self: Any) -> dict[str, Any]:
             return dict(zip(fields, all_fields(self), strict=True))
@@ -67,14 +67,14 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
                 if name not in positions:
                     raise TypeError(f"{tuple_type.__name__} has no field {name!r}")
                 values[positions[name]] = value
-            return shortest(type(self), tuple(values))
+            return without_trailing_defaults(type(self), tuple(values))
 
         def _repr(self: Any) -> str:
             return f"{tuple_type.__name__}({', '.join(map('{}={!r}'.format, fields, self))})"
 
         tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
         tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
-        tuple_type._build = partial(shortest, tuple_type)
+        tuple_type._build = partial(without_trailing_defaults, tuple_type)
         for index, (name, default) in enumerate(zip(added_fields, defaults, strict=True), start=length):
             setattr(tuple_type, name, _optional_field(index, default))
         return tuple_type
@@ -82,7 +82,7 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
     return decorate
 
 
-def builder(tuple_type: type[T]) -> Callable[[tuple[Any, ...]], T]:
+def tuple_builder(tuple_type: type[T]) -> Callable[[tuple[Any, ...]], T]:
     """Return a function that builds a named tuple from a plain tuple of all its fields, faster than calling the class.
 
     It does not check their number.

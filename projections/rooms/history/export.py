@@ -22,7 +22,7 @@ from projections.rooms.upcast import record_of
 
 Body = dict[str, Any]
 Row = tuple[int, int, int, str, str, str, str]
-"""An exported event: the values of the dict from `EventExporter.feed`, with the body encoded as JSON."""
+"""An exported event: the values of the dict from `EventExporter.export_batch`, with the body encoded as JSON."""
 
 _SKIPPABLE_EVENTS: Final = frozenset(
     (name, offset + version)
@@ -48,13 +48,13 @@ class EventExporter:
         self._catalogs: dict[str, Catalog] = {}
         self._terms: dict[int, tuple[str, Catalog]] = {}
         self._programs: dict[tuple[int, int], str] = {}
-        self._asked_as: dict[tuple[int, int], str] = {}
+        self._last_sent_names: dict[tuple[int, int], str] = {}
         self.calendars: dict[str, TermCalendar] = {}
         """The dates of each term as of the last event, by name."""
 
-    def feed(self, batch: Batch) -> Iterator[Body]:
+    def export_batch(self, batch: Batch) -> Iterator[Body]:
         """Yield the events of the next batch as dicts. Raises UnknownEvent."""
-        self._advance(batch)
+        self._advance_seq(batch)
         digest = batch.hash.hex()
         for entry in batch.entries:
             yield {
@@ -64,16 +64,16 @@ class EventExporter:
                 "actor": entry.actor,
                 "type": entry.type,
                 "hash": digest,
-                "body": self._body(entry, batch.ts_us),
+                "body": self._event_body(entry, batch.ts_us),
             }
 
     def rows(self, batch: Batch, encode: Callable[[Any], str]) -> Iterator[Row]:
         """Yield the events of the next batch as tuples, with each body encoded as JSON by `encode`.
 
-        This is faster than encoding the output of `feed`, because frequent events are formatted without building a
+        This is faster than encoding the output of `export_batch`, because frequent events are formatted without building a
         dict. Raises UnknownEvent.
         """
-        self._advance(batch)
+        self._advance_seq(batch)
         digest = batch.hash.hex()
         for entry in batch.entries:
             body = self._body_json(entry, batch.ts_us, encode)
@@ -81,12 +81,12 @@ class EventExporter:
 
     def skip(self, batch: Batch) -> None:
         """Skip the next batch, recording only the names that later events need. Raises UnknownEvent."""
-        self._advance(batch)
+        self._advance_seq(batch)
         for entry in batch.entries:
             if entry[2:4] not in _SKIPPABLE_EVENTS:
-                self._body(entry, batch.ts_us)
+                self._event_body(entry, batch.ts_us)
 
-    def _advance(self, batch: Batch) -> None:
+    def _advance_seq(self, batch: Batch) -> None:
         assert batch.first_seq == self._next_seq, f"expected seq {self._next_seq}, not {batch.first_seq}"
         self._next_seq = batch.last_seq + 1
 
@@ -94,13 +94,13 @@ class EventExporter:
         """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
         is_frequent = entry.type in (events.Reserved.__name__, events.Confirmed.__name__)
         if entry.application != NAME or not is_frequent or entry.version > events.ATTRIBUTED:
-            return encode(self._body(entry, ts_us))
+            return encode(self._event_body(entry, ts_us))
         record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
         if isinstance(record, events.Confirmed):
             return f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}}}'
         assert isinstance(record, events.Reserved)
         program = record.faculty_id, record.program_id
-        registered_name, asked_as = self._programs[program], self._asked_as[program]
+        registered_name, asked_as = self._programs[program], self._last_sent_names[program]
         asked_as_json = "" if asked_as == registered_name else f'"asked_as": {encode(asked_as)}, '
         term, catalog = self._terms[record.term]
         requirements, names = self._requirement_fields(record), catalog.names
@@ -116,7 +116,7 @@ class EventExporter:
             f'"deadline": {ts_us + record.hold_ms * 1_000}}}'
         )
 
-    def _body(self, entry: LogEntry, ts_us: int) -> Any:
+    def _event_body(self, entry: LogEntry, ts_us: int) -> Any:
         if entry.application == kernel.APPLICATION:
             return _to_json_types(kernel.decode_event(entry)._asdict())
         if entry.application != NAME:
@@ -175,7 +175,7 @@ class EventExporter:
             case events.ProgramRegistered():
                 program = record.faculty_id, record.program_id
                 self._programs.setdefault(program, record.program)
-                self._asked_as[program] = record.program
+                self._last_sent_names[program] = record.program
                 return record._asdict()
             case events.FacultyRegistered() | events.AlertRaised():
                 return record._asdict()
@@ -207,7 +207,7 @@ class EventExporter:
 
     def _request_fields(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
         program = record.faculty_id, record.program_id
-        registered_name, asked_as = self._programs[program], self._asked_as[program]
+        registered_name, asked_as = self._programs[program], self._last_sent_names[program]
         return {
             "transaction_id": transaction_id_of(request_id),
             "faculty_id": record.faculty_id,
@@ -222,8 +222,8 @@ class EventExporter:
 
     def _requirement_fields(self, record: events.Reserved | events.Denied) -> Body:
         """Return the request's requirements, or an empty dict if it has none."""
-        requirements = events.fit_of(record)
-        return {} if requirements is None else requirements.told()
+        requirements = events.recorded_requirements_of(record)
+        return {} if requirements is None else requirements.to_message_fields()
 
     def _proposal_fields(self, record: events.Reserved, ts_us: int) -> Body:
         catalog = self._terms[record.term][1]
@@ -257,7 +257,7 @@ def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
 
 def _amendment_body(amendment: events.Amended) -> Body:
     """Return an amendment's enrollment, hours and weeks, and each other field that changed. None clears a field."""
-    new_values = amendment.applied_to(ANY).told()
+    new_values = amendment.applied_to(ANY).to_message_fields()
     return {
         "transaction_id": transaction_id_of(amendment.request_id),
         "faculty_id": amendment.faculty_id,
@@ -270,7 +270,7 @@ def _amendment_body(amendment: events.Amended) -> Body:
 
 @lru_cache(maxsize=1)  # most terms use the same catalog as the previous term
 def _room_bodies(catalog: Catalog) -> list[Body]:
-    return [_room_body(room) for room in catalog.offered]
+    return [_room_body(room) for room in catalog.current_rooms]
 
 
 def _list_json(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:

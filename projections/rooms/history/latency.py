@@ -17,7 +17,7 @@ from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
 from projections.rooms.domain.transaction_ids import KEY_BYTES as KEY_BYTES
-from projections.rooms.domain.transaction_ids import key_of as key_of
+from projections.rooms.domain.transaction_ids import request_id_key as request_id_key
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
@@ -186,7 +186,7 @@ class LatencyReadModel:
 
     # -- Log events
 
-    def feed(self, batch: Batch) -> None:
+    def apply_batch(self, batch: Batch) -> None:
         """Apply the next committed batch. Raises UnknownEvent."""
         checkpoint = self.checkpoint
         assert batch.first_seq == checkpoint.seq + 1, f"expected seq {checkpoint.seq + 1}, not {batch.first_seq}"
@@ -217,10 +217,10 @@ class LatencyReadModel:
                 row = self._on_request(denied_event, entry, batch)
                 if row.told in (None, DENIED):
                     row.code = denied_event.code
-                self._on_end(row, DENIED, entry, batch)
+                self._on_request_ended(row, DENIED, entry, batch)
             case events.Confirmed(faculty_id) | events.Rejected(faculty_id) | events.Expired(faculty_id):
                 row = self._row_of(faculty_id, entry.request_id)
-                self._on_end(row, _ENDINGS[entry.type], entry, batch)
+                self._on_request_ended(row, _ENDINGS[entry.type], entry, batch)
             case _:
                 return
         self._record_first_event_time(batch)
@@ -233,7 +233,7 @@ class LatencyReadModel:
         row.classrooms, row.labs = record.asked_classrooms, record.asked_labs
         return row
 
-    def _on_end(self, row: RequestLatency, status: str, entry: LogEntry, batch: Batch) -> None:
+    def _on_request_ended(self, row: RequestLatency, status: str, entry: LogEntry, batch: Batch) -> None:
         row.seq, row.epoch = batch.first_seq + entry.offset, batch.epoch
         row.ended = status
 
@@ -244,7 +244,7 @@ class LatencyReadModel:
 
     # -- Measurements
 
-    def take(self, source: LatencySource, timing: LatencySample) -> None:
+    def add_sample(self, source: LatencySource, timing: LatencySample) -> None:
         """Add a latency measurement to its request's row.
 
         For a retried request the first measurement of each leg is kept, because it starts at the program's first
@@ -269,7 +269,7 @@ class LatencyReadModel:
             if row.told not in DEFINITE:  # a retry can turn an indefinite result into a definite one
                 row.told, row.code = timing.status, timing.code or (row.code if timing.status == row.ended else None)
 
-    def tell(self, told: FinalReply) -> None:
+    def add_final_reply(self, told: FinalReply) -> None:
         """Update a request's row with the program's final reply, replacing values from the log and samples."""
         row = self._row_of(told.faculty_id, request_id_of(told.transaction_id))
         row.program = told.program
@@ -279,7 +279,7 @@ class LatencyReadModel:
         row.began_us, row.program_us, row.attempts = told.began_us, told.us, told.attempts
 
     def _row_of(self, faculty_id: int, request_id: str | bytes) -> RequestLatency:
-        key = key_of(request_id)
+        key = request_id_key(request_id)
         row = self.requests.get((faculty_id, key))
         if row is None:
             row = self.requests[faculty_id, key] = RequestLatency(faculty_id, transaction_id_of(request_id))

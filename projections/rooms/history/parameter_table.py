@@ -1,7 +1,7 @@
 """Internal: the distinct request parameters of a history, most of which belong to closed terms.
 
 A closed term's parameters are kept compressed until one of them is first read.
-Code that concerns one term should use `of_term` and `term_of`, which leave the other terms compressed.
+Code that concerns one term should use `parameters_of_term` and `term_of`, which leave the other terms compressed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ class ParameterTable(Sequence[RequestParameters]):
     """Stores each distinct `RequestParameters` once and identifies it by its index, like `InternedValues`."""
 
     def __init__(self) -> None:
-        self._decoded: list[RequestParameters | None] = []
+        self._decoded_parameters: list[RequestParameters | None] = []
         self._term_names = InternedValues[str]()
         self._term_numbers = array("I")
         """For each index, the number of its term in `_term_names`."""
@@ -35,7 +35,7 @@ class ParameterTable(Sequence[RequestParameters]):
         return self
 
     def __len__(self) -> int:
-        return len(self._decoded)
+        return len(self._decoded_parameters)
 
     @overload
     def __getitem__(self, index: int) -> RequestParameters: ...
@@ -44,15 +44,15 @@ class ParameterTable(Sequence[RequestParameters]):
     def __getitem__(self, index: Any) -> Any:
         if isinstance(index, slice):
             return [self[number] for number in range(len(self))[index]]
-        if self._decoded[index] is None:
+        if self._decoded_parameters[index] is None:
             term = self.term_of(index)
             self._load(term, decompress(self._closed_terms[term]))
-        return self._decoded[index]
+        return self._decoded_parameters[index]
 
     def term_of(self, index: int) -> str:
         return self._term_names.values[self._term_numbers[index]]
 
-    def of_term(self, term: str) -> Iterator[tuple[int, RequestParameters]]:
+    def parameters_of_term(self, term: str) -> Iterator[tuple[int, RequestParameters]]:
         """Yield the index and value of each of a term's parameters."""
         return ((index, self[index]) for index in self._indexes_by_term.get(term, ()))
 
@@ -60,35 +60,35 @@ class ParameterTable(Sequence[RequestParameters]):
         """Return whether a term has any request."""
         return term in self._indexes_by_term
 
-    def number(self, value: RequestParameters) -> int:
+    def intern(self, value: RequestParameters) -> int:
         """Return the index of a value, adding the value if it is new."""
-        index = self._open_indexes.setdefault(value, len(self._decoded))
-        if index == len(self._decoded):
-            self._decoded.append(value)
-            self._term_numbers.append(self._term_names.number(value.term))
+        index = self._open_indexes.setdefault(value, len(self._decoded_parameters))
+        if index == len(self._decoded_parameters):
+            self._decoded_parameters.append(value)
+            self._term_numbers.append(self._term_names.intern(value.term))
             if value.term not in self._indexes_by_term:
                 self._indexes_by_term[value.term] = array("I")
             self._indexes_by_term[value.term].append(index)
         return index
 
-    def number_of(self, make: Callable[..., RequestParameters], fields: Any) -> int:
+    def intern_fields(self, make: Callable[..., RequestParameters], fields: Any) -> int:
         """Return the index of `make(*fields)`, creating the value only if it is new."""
         index = self._open_indexes.get(fields)
-        return self.number(make(*fields)) if index is None else index
+        return self.intern(make(*fields)) if index is None else index
 
     def close_term(self, term: str) -> None:
         """Compress the parameters of a term that has been closed, and drop their objects."""
         self._closed_terms[term] = compress(self._plain_term(term))
-        for index, parameters in self.of_term(term):
+        for index, parameters in self.parameters_of_term(term):
             del self._open_indexes[parameters]
-            self._decoded[index] = None
+            self._decoded_parameters[index] = None
 
     def _plain_term(self, term: str) -> Any:
-        return tuple(parameters for _, parameters in self.of_term(term))
+        return tuple(parameters for _, parameters in self.parameters_of_term(term))
 
     def _load(self, term: str, plain_term: Any) -> None:
         for index, fields in zip(self._indexes_by_term[term], plain_term, strict=True):
-            self._decoded[index] = RequestParameters.from_plain(*fields)
+            self._decoded_parameters[index] = RequestParameters.from_plain(*fields)
 
     def to_plain(self) -> Plain:
         """Return the table as plain data for `restore`."""
@@ -101,18 +101,18 @@ class ParameterTable(Sequence[RequestParameters]):
         """Load the output of `to_plain` into this empty table."""
         if not plain or not isinstance(plain[0], bytes):  # layouts 1 to 3 list the values
             for fields in plain:
-                self.number(RequestParameters.from_plain(*fields))
+                self.intern(RequestParameters.from_plain(*fields))
             for term in closed_terms:
                 self.close_term(term)
             return
         term_numbers, terms = plain
         self._term_numbers = array("I", term_numbers)
-        self._decoded = [None] * len(self._term_numbers)
+        self._decoded_parameters = [None] * len(self._term_numbers)
         for term, indexes, saved_term in terms:
-            self._term_names.number(term)
+            self._term_names.intern(term)
             self._indexes_by_term[term] = array("I", indexes)
             if term in closed_terms:
                 self._closed_terms[term] = saved_term
             else:
                 self._load(term, saved_term)
-                self._open_indexes.update((parameters, index) for index, parameters in self.of_term(term))
+                self._open_indexes.update((parameters, index) for index, parameters in self.parameters_of_term(term))

@@ -133,24 +133,24 @@ class InternedValues(Generic[_Value]):
 
     def __init__(self) -> None:
         self.values: list[_Value] = []
-        self._numbers: dict[_Value, int] = {}
+        self._index_by_value: dict[_Value, int] = {}
 
-    def number(self, value: _Value) -> int:
+    def intern(self, value: _Value) -> int:
         """Return the index of a value in `values`, adding the value if it is new."""
-        number = self._numbers.setdefault(value, len(self.values))
+        number = self._index_by_value.setdefault(value, len(self.values))
         if number == len(self.values):
             self.values.append(value)
         return number
 
-    def number_of(self, make: Callable[..., _Value], fields: Any) -> int:
+    def intern_fields(self, make: Callable[..., _Value], fields: Any) -> int:
         """Return the index in `values` of the named tuple `make(*fields)`, creating it only if it is new."""
-        number = self._numbers.get(fields)
-        return self.number(make(*fields)) if number is None else number
+        number = self._index_by_value.get(fields)
+        return self.intern(make(*fields)) if number is None else number
 
     def restore(self, values: Iterable[_Value]) -> None:
         """Replace the table's content with values from a snapshot."""
         self.values = list(values)
-        self._numbers = {value: number for number, value in enumerate(self.values)}
+        self._index_by_value = {value: number for number, value in enumerate(self.values)}
 
 
 Once = InternedValues
@@ -180,7 +180,7 @@ class TermRoomHistory:
     """
 
     __slots__ = (
-        "_calendars", "_catalogs", "_closings", "closed_seq", "closure_changes", "former", "given", "moved", "name",
+        "_calendars", "_catalogs", "_closed_mask_history", "closed_seq", "closure_changes", "former", "given", "moved", "name",
         "opened_seq", "shared",
     )  # fmt: skip
 
@@ -193,7 +193,7 @@ class TermRoomHistory:
         self.moved: dict[int, list[RoomReassignment]] = {}
         self.shared: set[int] = set()
         self.former: dict[str, int] = {}
-        self._closings = [(opened_seq, 0)]
+        self._closed_mask_history = [(opened_seq, 0)]
         self.closure_changes: list[ClosureChange] = []
         self._calendars: list[tuple[int, TermCalendar]] = []
 
@@ -208,7 +208,7 @@ class TermRoomHistory:
             tuple((seq, catalog.catalog_id) for seq, catalog in self._catalogs),
             tuple(
                 (seq, closed_mask.to_bytes((closed_mask.bit_length() + 7) // 8, "big"))
-                for seq, closed_mask in self._closings
+                for seq, closed_mask in self._closed_mask_history
             ),
             tuple((position, marks.tobytes()) for position, marks in self.given.items()),
             tuple((position, tuple(reassignments)) for position, reassignments in self.moved.items()),
@@ -237,7 +237,7 @@ class TermRoomHistory:
         term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
         term.closed_seq, term.former, term.shared = closed_seq, dict(former_names), set(shared_positions)
         term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in catalog_ids]
-        term._closings = [(seq, int.from_bytes(closed_mask, "big")) for seq, closed_mask in closings]
+        term._closed_mask_history = [(seq, int.from_bytes(closed_mask, "big")) for seq, closed_mask in closings]
         term.given = {position: array("I", marks) for position, marks in proposal_marks}
         term.moved = {
             position: [RoomReassignment(*fields) for fields in reassignments]
@@ -287,12 +287,12 @@ class TermRoomHistory:
         return None if self.closed_seq is None else self.closed_seq - 1
 
     @property
-    def relisted_seqs(self) -> list[int]:
+    def catalog_change_seqs(self) -> list[int]:
         """The sequence numbers of the events that replaced the term's catalog."""
         return [seq for seq, _ in self._catalogs[1:]]
 
     @property
-    def dated_seqs(self) -> list[int]:
+    def date_change_seqs(self) -> list[int]:
         """The sequence numbers of the events that set the term's dates."""
         return [seq for seq, _ in self._calendars]
 
@@ -304,7 +304,7 @@ class TermRoomHistory:
         """Return the catalog in effect after event `seq`, or the first catalog if the term was not yet open."""
         return self._catalogs[max(bisect_right(self._catalogs, seq, key=itemgetter(0)) - 1, 0)][1]
 
-    def relist(self, seq: int, catalog: Catalog, renamed: Iterable[int] = ()) -> None:
+    def replace_catalog(self, seq: int, catalog: Catalog, renamed: Iterable[int] = ()) -> None:
         """Replace the catalog at event `seq`. `renamed` holds the positions of renamed rooms.
 
         A closed room that the new catalog does not offer no longer counts as closed.
@@ -314,29 +314,29 @@ class TermRoomHistory:
         removed_rooms = [room for room in self.closures_at(seq) if not catalog.every >> room & 1]
         self.change_closures(seq, dict.fromkeys(removed_rooms, NEVER), dict.fromkeys(removed_rooms, ALWAYS))
 
-    def closed_at(self, seq: int) -> int:
+    def closed_rooms_at(self, seq: int) -> int:
         """Return the bit set of the rooms that were closed for the whole term as of event `seq`."""
-        return self._closings[max(bisect_right(self._closings, seq, key=itemgetter(0)) - 1, 0)][1]
+        return self._closed_mask_history[max(bisect_right(self._closed_mask_history, seq, key=itemgetter(0)) - 1, 0)][1]
 
-    def closed_during(self, seq: int, hours: Hours) -> int:
+    def closed_rooms_during(self, seq: int, hours: Hours) -> int:
         """Return the bit set of the rooms whose closure kept a request for `hours` from getting them after `seq`."""
         closures = self.closures_at(seq)
         wanted_times = requested_times(self.calendar_at(seq), hours)
         blocked_rooms = sum(1 << room for room, times in closures.items() if not hours or times.overlaps(wanted_times))
-        return blocked_rooms | self.closed_at(seq)
+        return blocked_rooms | self.closed_rooms_at(seq)
 
     def closed_since(self, position: int) -> int | None:
         """Return the sequence number of the event that closed a room, or None if the room is not closed now."""
         since_seq = None
-        for seq, closed_mask in self._closings:
+        for seq, closed_mask in self._closed_mask_history:
             since_seq = (since_seq or seq) if closed_mask >> position & 1 else None
         return since_seq
 
     def close(self, seq: int, closed: int, reopened: int) -> None:
         """Close and reopen rooms, given as bit sets, at event `seq`."""
-        self._closings.append((seq, (self._closings[-1][1] | closed) & ~reopened))
+        self._closed_mask_history.append((seq, (self._closed_mask_history[-1][1] | closed) & ~reopened))
 
-    def marks(self, position: int) -> Iterator[tuple[int, int]]:
+    def reassignment_marks(self, position: int) -> Iterator[tuple[int, int]]:
         """Yield (sequence number, mark) for each correction that moved a request into the room at `position`.
 
         A mark is twice the request's index in `RequestHistory`, plus one if the room is a classroom used as a lab.

@@ -25,12 +25,12 @@ from projections.rooms.directory.events import DirectoryEvent, GrantsRevoked, Li
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
-from projections.rooms.domain.meeting_times import Hours, do_meet, is_scheduled
+from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, hours_overlap
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements, initial_placements, remaining_after_release
 from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied, requested_times
-from projections.rooms.domain.transaction_ids import KEY_BYTES, key_of, request_id_of, transaction_id_of
+from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, requested_times, times_within_term
+from projections.rooms.domain.transaction_ids import KEY_BYTES, request_id_key, request_id_of, transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import AllocationVersion, Reinstatement, RoomReassignment
@@ -117,9 +117,9 @@ class RequestHistory:
         self.result = bytearray()
         """An index in RESULTS."""
         self.asker = array("I")
-        """An index in `askers.values`; see `asker_of`."""
+        """An index in `askers.values`; see `requester_of`."""
         self.wish = array("I")
-        """An index in `wishes.values`; see `wish_of`. An amendment changes it."""
+        """An index in `wishes.values`; see `parameters_of`. An amendment changes it."""
         self._release_numbers = array("I")
         self._room_offsets = array("I")
         self._request_keys = bytearray()
@@ -141,7 +141,7 @@ class RequestHistory:
         self.dated_releases: dict[int, events.Released] = {}
         """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
         self.reinstatements: dict[int, list[Reinstatement]] = {}
-        """The releases that were reversed, by row. Because of them, use `ending_at` to ask about an earlier event."""
+        """The releases that were reversed, by row. Because of them, use `ending_seq_at` to ask about an earlier event."""
         self.unsatisfiable: set[int] = set()
         """The rows of the denied requests that no room of their term could satisfy."""
         self.dismissed: dict[int, int] = {}
@@ -162,7 +162,7 @@ class RequestHistory:
         self._batch_first_seqs = array("I")
         self._batch_times_us = array("Q")
         self._batch_hashes = bytearray()
-        self._extensions = [(0, 0)]
+        self._deadline_extensions = [(0, 0)]
         """The events that extended all deadlines, each with the cumulative extension in µs."""
         self._catalogs: dict[str, Catalog] = {}
         self._term_names: dict[int, str] = {}
@@ -192,7 +192,7 @@ class RequestHistory:
             elif entry.application == kernel.APPLICATION:
                 kind, subject = self._apply_kernel_event(entry)
             else:
-                kind, subject = self._add_note(entry, {})
+                kind, subject = self._add_event_summary(entry, {})
             self.kinds.append(kind)
             self.subjects.append(subject)
 
@@ -202,15 +202,15 @@ class RequestHistory:
     def _apply_kernel_event(self, entry: LogEntry) -> _Subject:
         event = kernel.decode_event(entry)
         if isinstance(event, kernel.OutageExtended):
-            self._extensions.append((self.seq, self._extensions[-1][1] + event.by_us))
-        return self._add_note(entry, event._asdict())
+            self._deadline_extensions.append((self.seq, self._deadline_extensions[-1][1] + event.by_us))
+        return self._add_event_summary(entry, event._asdict())
 
     def _apply_event(self, entry: LogEntry) -> _Subject:
         record = record_of(entry)
         if entry.version > events.ATTRIBUTED:
             self._attributed_seqs.append(self.seq)
             attribution, known_count = Attribution(*entry.body[-1]), len(self.attributions.values)
-            self._attribution_numbers.append(self.attributions.number(attribution))
+            self._attribution_numbers.append(self.attributions.intern(attribution))
             if attribution.undone_import_id and len(self.attributions.values) > known_count:  # the undo's first event
                 self._reopen_denials(attribution.undone_import_id)
         if kind := _KIND_NUMBERS.get(entry.type):
@@ -220,35 +220,35 @@ class RequestHistory:
                 entry, record
             )
         if isinstance(record, DirectoryEvent):
-            return self._add_note(entry, self._apply_directory_event(record))
+            return self._add_event_summary(entry, self._apply_directory_event(record))
         match record:
             case events.CatalogAdopted():
                 self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
-                return self._add_note(entry, {"catalog_id": record.catalog_id})
+                return self._add_event_summary(entry, {"catalog_id": record.catalog_id})
             case events.TermOpened():
                 self._term_names[record.number] = record.term
                 self.terms[record.term] = TermRoomHistory(record.term, self._catalogs[record.catalog_id], self.seq)
-                return self._add_note(entry, {"term": record.term})
+                return self._add_event_summary(entry, {"term": record.term})
             case events.TermRelisted():
                 term = self.terms[self._term_names[record.number]]
-                term.relist(self.seq, self._catalogs[record.catalog_id], record.renamed)
-                return self._add_note(entry, {"term": term.name})
+                term.replace_catalog(self.seq, self._catalogs[record.catalog_id], record.renamed)
+                return self._add_event_summary(entry, {"term": term.name})
             case events.TermDated():
                 term = self.terms[self._term_names[record.number]]
                 term.set_calendar(self.seq, TermCalendar.from_plain(*record[1:]))
                 dates = {"first": record.first, "last": record.last, "pauses": record.pauses}
-                return self._add_note(entry, {"term": term.name, **dates})
+                return self._add_event_summary(entry, {"term": term.name, **dates})
             case events.Corrected():
-                return self._add_note(entry, self._apply_correction(record))
+                return self._add_event_summary(entry, self._apply_correction(record))
             case events.TermClosed():
-                return self._add_note(entry, {"term": self._close_term(record.number)})
+                return self._add_event_summary(entry, {"term": self._close_term(record.number)})
             case events.FacultyRegistered():
                 self.faculties[record.faculty_id] = record.faculty
             case events.ProgramRegistered():
                 program = record.faculty_id, record.program_id
                 self.programs.setdefault(program, record.program)
                 self._last_sent_names[program] = record.program
-        return self._add_note(entry, record._asdict())
+        return self._add_event_summary(entry, record._asdict())
 
     def _apply_directory_event(self, record: DirectoryEvent) -> dict[str, Any]:
         """Apply an event and return its summary. It names the grants, because the directory forgets revoked ones."""
@@ -259,8 +259,8 @@ class RequestHistory:
         self.directory.apply(record, self.seq, self._batch_times_us[-1])
         return summary
 
-    def _add_note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
-        return NOTE, self.notes.number_of(NonRequestEvent, (entry.type, entry.actor, tuple(body.items())))
+    def _add_event_summary(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
+        return NOTE, self.notes.intern_fields(NonRequestEvent, (entry.type, entry.actor, tuple(body.items())))
 
     def _add_request(self, entry: LogEntry, record: Any) -> int:
         """Add a request to the history for a Reserved or Denied event, and return its row index."""
@@ -269,11 +269,11 @@ class RequestHistory:
         term, hold_ms = self._term_names[term_number], record.hold_ms if is_held else 0
         self.decided.append(self.seq)
         requester = faculty_id, program_id, self._last_sent_names[faculty_id, program_id]
-        self.asker.append(self.askers.number_of(Requester, requester))
-        parameters = term, classrooms, labs, partial, policy, hold_ms, events.fit_of(record)
-        self.wish.append(self.wishes.number_of(RequestParameters, parameters))
+        self.asker.append(self.askers.intern_fields(Requester, requester))
+        parameters = term, classrooms, labs, partial, policy, hold_ms, events.recorded_requirements_of(record)
+        self.wish.append(self.wishes.intern_fields(RequestParameters, parameters))
         self._release_numbers.append(0)
-        self._request_keys += key_of(request_id)
+        self._request_keys += request_id_key(request_id)
         if isinstance(request_id, str):
             self._text_ids[row] = request_id
         self.answered.append(0 if is_held else self.seq)
@@ -306,7 +306,7 @@ class RequestHistory:
         row = self._active_rows[transaction]
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
-            self._release_numbers[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
+            self._release_numbers[row] = self._releases.intern(ReleaseRecord(entry.actor, record.reason))
             if record.at is not None or record.by_import or row in self.dated_releases:
                 self.dated_releases[row] = record
         else:
@@ -318,18 +318,23 @@ class RequestHistory:
 
     def _reinstate(self, entry: LogEntry, record: events.Reinstated) -> int:
         """Reverse a request's release, and return its row index."""
-        rows = self.rows_with(transaction_id_of(entry.request_id))
-        row = max(row for row in rows if self.asker_of(row).faculty_id == record.faculty_id)
+        rows = self.rows_with_id(transaction_id_of(entry.request_id))
+        row = max(row for row in rows if self.requester_of(row).faculty_id == record.faculty_id)
         self.reinstatements.setdefault(row, []).append(
             Reinstatement(
-                self.seq, entry.actor, record.reason, self.ended[row], self.release(row), self.dated_releases[row]
+                self.seq,
+                entry.actor,
+                record.reason,
+                self.ended[row],
+                self.release_record(row),
+                self.dated_releases[row],
             )
         )
         self.ended[row], self.result[row] = 0, _ENDINGS["Confirmed"]
         self._active_rows[record.faculty_id, entry.request_id] = row
         # Others may have had its rooms in the meantime, so it becomes their latest occupant again.
         term = self.terms[self.term_of(row)]
-        for room, mark in _marks_of(term, row, self.placements(row, self.seq)):
+        for room, mark in _occupant_marks_of(term, row, self.placements(row, self.seq)):
             term.moved.setdefault(room, []).append(RoomReassignment(self.seq, mark, is_given=True))
         return row
 
@@ -337,12 +342,12 @@ class RequestHistory:
         """Apply a room correction, and return a summary of it for the event list (`NonRequestEvent.body`)."""
         term = self.terms[self._term_names[correction.number]]
 
-        def current(transaction: tuple[int, str | bytes]) -> tuple[Requirements, Placements]:
+        def current_booking(transaction: tuple[int, str | bytes]) -> tuple[Requirements, Placements]:
             row = self._active_rows[transaction]
-            return self.wish_of(row).fit or ANY, self.placements(row, self.seq)
+            return self.parameters_of(row).fit or ANY, self.placements(row, self.seq)
 
         reassignments: list[tuple[int, RoomReassignment]] = []
-        for transaction, (requirements, placements, _) in allocations_after(correction, current).items():
+        for transaction, (requirements, placements, _) in allocations_after(correction, current_booking).items():
             reassignments += self._add_version(term, self._active_rows[transaction], requirements, placements)
         for room, reassignment in sorted(reassignments, key=lambda pair: pair[1].is_given):
             term.moved.setdefault(room, []).append(reassignment)
@@ -362,8 +367,8 @@ class RequestHistory:
             "reopened": len(correction.reopened) + len(reopened_rooms),
         }
         for faculty_id, request_id in correction.dismissed:
-            for row in self.rows_with(transaction_id_of(request_id)):
-                if self.asker_of(row).faculty_id == faculty_id and self.term_of(row) == term.name:
+            for row in self.rows_with_id(transaction_id_of(request_id)):
+                if self.requester_of(row).faculty_id == faculty_id and self.term_of(row) == term.name:
                     self.dismissed.setdefault(row, self.seq)
         optional_fields = {
             "at": correction.at,
@@ -380,15 +385,15 @@ class RequestHistory:
         """Add a version of a request, and return the rooms that it leaves and gets."""
         old_placements = self.placements(row, self.seq)
         versions = self.versions.setdefault(row, [AllocationVersion(self.decided[row], self.wish[row], old_placements)])
-        self.wish[row] = self.wishes.number(
-            self.wish_of(row)._replace(fit=None if requirements == ANY else requirements)
+        self.wish[row] = self.wishes.intern(
+            self.parameters_of(row)._replace(fit=None if requirements == ANY else requirements)
         )
         versions.append(AllocationVersion(self.seq, self.wish[row], placements))
         self.corrected[row] = {placement.room for placement in placements}
         term.shared.update(
             placement.room for placement in placements if requirements.times or placement.times != ALWAYS
         )
-        old_marks, new_marks = _marks_of(term, row, old_placements), _marks_of(term, row, placements)
+        old_marks, new_marks = _occupant_marks_of(term, row, old_placements), _occupant_marks_of(term, row, placements)
         return [
             (room, RoomReassignment(self.seq, mark, (room, mark) in new_marks))
             for room, mark in sorted(old_marks ^ new_marks)
@@ -403,14 +408,14 @@ class RequestHistory:
                 self.answered[row] = self.answered[row] or self.seq
                 self.ended[row] = self.seq
                 self.result[row] = RESULTS.index(CLOSED)
-                del self._active_rows[self._transaction(row)]
+                del self._active_rows[self._transaction_key(row)]
         self.wishes.close_term(term.name)
         return term.name
 
-    def _transaction(self, row: int) -> tuple[int, str | bytes]:
+    def _transaction_key(self, row: int) -> tuple[int, str | bytes]:
         """Return the faculty id and request id of the request at this row index."""
         request_id = self._text_ids.get(row) or bytes(self._request_keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
-        return self.asker_of(row).faculty_id, request_id
+        return self.requester_of(row).faculty_id, request_id
 
     # -- snapshots
 
@@ -439,16 +444,25 @@ class RequestHistory:
                 )
                 for row, versions in self.versions.items()
             ),
-            tuple(self.moves), tuple(self.epochs), tuple(self._extensions),
+            tuple(self.moves), tuple(self.epochs), tuple(self._deadline_extensions),
             *([later_fields] if any(later_fields) or self.directory.is_active else ()),
             *([self.directory.to_plain()] if self.directory.is_active else ()),
         )  # fmt: skip
 
     def restore(self, plain: Any) -> None:
         """Restore the state from the output of `to_plain`."""
-        columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later_fields = map(
-            list, plain
-        )
+        (
+            columns,
+            tables,
+            interned,
+            catalogs,
+            terms,
+            versions,
+            moves,
+            self.epochs,
+            self._deadline_extensions,
+            *later_fields,
+        ) = map(list, plain)
         self._restore_added_fields(later_fields)
         for name, data in zip(_COLUMNS, columns, strict=False):
             column = getattr(self, name)
@@ -469,7 +483,7 @@ class RequestHistory:
         self._restore_versions(versions)
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
-            self._active_rows[self._transaction(row)] = row
+            self._active_rows[self._transaction_key(row)] = row
 
     def _restore_added_fields(self, later_fields: list[Any]) -> None:
         # Each layout only appends to its lists, so what an earlier one lacks stays empty.
@@ -491,30 +505,30 @@ class RequestHistory:
 
     def row_of(self, decided_seq: int) -> int | None:
         """Return the row index of the request that this event proposed rooms for or denied, or None."""
-        row = self.rows_until(decided_seq) - 1
+        row = self.row_count_until(decided_seq) - 1
         return row if row >= 0 and self.decided[row] == decided_seq else None
 
-    def rows_until(self, seq: int) -> int:
+    def row_count_until(self, seq: int) -> int:
         """Return the number of requests decided up to event `seq`, which is also the row index of the next one."""
         return bisect_right(self.decided, seq)
 
     def rows_of_term(self, name: str) -> Iterator[int]:
         """Yield the row indexes of a term's requests, without reading those made before or after it was open."""
         if (term := self.terms.get(name)) is not None:
-            for row in range(self.rows_until(term.opened_seq), self.rows_until(term.closed_seq or self.seq)):
+            for row in range(self.row_count_until(term.opened_seq), self.row_count_until(term.closed_seq or self.seq)):
                 if self.term_of(row) == name:
                     yield row
 
-    def rows_with(self, transaction_id: str) -> Iterator[int]:
+    def rows_with_id(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
-        key, offset = key_of(request_id_of(transaction_id)), -1
+        key, offset = request_id_key(request_id_of(transaction_id)), -1
         while (offset := self._request_keys.find(key, offset + 1)) >= 0:
             if offset % KEY_BYTES == 0:
                 yield offset // KEY_BYTES
 
     def rows_by_id(self, transaction_ids: Iterable[str]) -> dict[str, list[int]]:
-        """Return `rows_with` for many transaction ids, in one pass over the requests."""
-        keys = {transaction_id: key_of(request_id_of(transaction_id)) for transaction_id in transaction_ids}
+        """Return `rows_with_id` for many transaction ids, in one pass over the requests."""
+        keys = {transaction_id: request_id_key(request_id_of(transaction_id)) for transaction_id in transaction_ids}
         rows_by_key: dict[bytes, list[int]] = {key: [] for key in keys.values()}
         all_keys = bytes(self._request_keys) if keys else b""
         for offset in range(0, len(all_keys), KEY_BYTES):
@@ -522,13 +536,13 @@ class RequestHistory:
                 rows.append(offset // KEY_BYTES)
         return {transaction_id: rows_by_key[key] for transaction_id, key in keys.items()}
 
-    def wish_of(self, row: int) -> RequestParameters:
+    def parameters_of(self, row: int) -> RequestParameters:
         """Return what the request at this row index asks for, including all amendments."""
         parameters: RequestParameters = self.wishes[self.wish[row]]
         return parameters
 
     def term_of(self, row: int) -> str:
-        """Return the name of a request's term. Unlike `wish_of`, this does not decompress a closed term."""
+        """Return the name of a request's term. Unlike `parameters_of`, this does not decompress a closed term."""
         return self.wishes.term_of(self.wish[row])
 
     def cancelled_seq(self, row: int) -> int:
@@ -544,15 +558,15 @@ class RequestHistory:
         """Return a request's result as it is reported. A booking whose meetings were all cancelled is RELEASED."""
         return RELEASED if self.cancelled_seq(row) else RESULTS[self.result[row]]
 
-    def wish_at(self, row: int, seq: int) -> RequestParameters:
+    def parameters_at(self, row: int, seq: int) -> RequestParameters:
         """Return what a request asked for after event `seq`. For any earlier event, that is the original request."""
-        version = self._version(row, seq)
+        version = self._version_at(row, seq)
         return self.wishes.values[self.wish[row] if version is None else version.wish]
 
     def placements(self, row: int, seq: int) -> Placements:
         """Return a request's placements after event `seq`, whether or not it has ended."""
-        version = self._version(row, seq)
-        return initial_placements(self.chosen(row), self.hours(row)) if version is None else version.placements
+        version = self._version_at(row, seq)
+        return initial_placements(self.proposed_rooms(row), self.hours(row)) if version is None else version.placements
 
     def past_placements(self, row: int, seq: int) -> Placements:
         """Return the meetings that keep their rooms although the request was released, as of event `seq`."""
@@ -561,7 +575,7 @@ class RequestHistory:
             return ()
         return remaining_after_release(self.placements(row, seq), Times.during(release.at))
 
-    def ending_at(self, row: int, seq: int) -> int:
+    def ending_seq_at(self, row: int, seq: int) -> int:
         """Return the event because of which a request had no rooms after event `seq`, or 0 if it had not ended."""
         if row in self.reinstatements and (reinstatement := self._reinstatement_after(row, seq)):
             return reinstatement.released_seq
@@ -588,22 +602,22 @@ class RequestHistory:
 
         This is the request's own times unless it has the room for only some of them.
         """
-        parameters = self.wish_at(holder.row, seq)
+        parameters = self.parameters_at(holder.row, seq)
         hours = (parameters.fit or ANY).times
         times = self.placed_times(holder.row, holder.position, seq) if holder.row in self.versions else None
         if times is None or times == Times.of(hours):
-            if not is_scheduled(hours):
+            if not has_weeks_per_meeting(hours):
                 return (hours,)
             times = Times.of(hours)
         calendar = self.terms[parameters.term].calendar_at(seq)
-        return [period.times for period in occupied(calendar, times, is_weekly(hours)).periods()]
+        return [period.times for period in times_within_term(calendar, times, is_weekly(hours)).periods()]
 
     def is_occupying(self, holder: OccupiedRoom, seq: int, hours: Hours) -> bool:
         """Return whether an occupant kept a request for `hours` from getting its room after event `seq`."""
-        parameters = self.wish_at(holder.row, seq)
+        parameters = self.parameters_at(holder.row, seq)
         occupant_hours, calendar = (parameters.fit or ANY).times, self.terms[parameters.term].calendar_at(seq)
         if not hours or (calendar is None and holder.row not in self.versions):
-            return do_meet(occupant_hours, hours)
+            return hours_overlap(occupant_hours, hours)
         times = (
             self.placed_times(holder.row, holder.position, seq)
             if holder.row in self.versions
@@ -611,33 +625,33 @@ class RequestHistory:
         )
         if not occupant_hours and times == ALWAYS:
             return True
-        return occupied(calendar, times, is_weekly(occupant_hours)).overlaps(requested_times(calendar, hours))
+        return times_within_term(calendar, times, is_weekly(occupant_hours)).overlaps(requested_times(calendar, hours))
 
-    def conflict_test(self, seq: int, hours: Hours) -> Callable[[int, int], bool]:
+    def conflict_predicate(self, seq: int, hours: Hours) -> Callable[[int, int], bool]:
         """Return `is_occupying` as a function of a position and a mark of one term. It tests equal times only once."""
         known: dict[Hours, bool] = {}
 
         def conflicts(position: int, mark: int) -> bool:
             if mark // 2 in self.versions:
-                return self.is_occupying(self.holder(position, mark, seq), seq, hours)
+                return self.is_occupying(self.occupant_of_mark(position, mark, seq), seq, hours)
             requirements = self.wishes.values[self.wish[mark // 2]].fit or ANY
             if (times := requirements.times) not in known:
-                known[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
+                known[times] = self.is_occupying(self.occupant_of_mark(position, mark, seq), seq, hours)
             return known[times]
 
         return conflicts
 
-    def _version(self, row: int, seq: int) -> AllocationVersion | None:
+    def _version_at(self, row: int, seq: int) -> AllocationVersion | None:
         versions = self.versions.get(row)
         return None if versions is None else versions[max(bisect_right(versions, seq, key=itemgetter(0)) - 1, 0)]
 
-    def asker_of(self, row: int) -> Requester:
+    def requester_of(self, row: int) -> Requester:
         """Return the program that made a request."""
         return self.askers.values[self.asker[row]]
 
     def program_of(self, row: int) -> str:
         """Return the registered name of the program that made a request."""
-        return self.programs[self.asker_of(row)[:2]]
+        return self.programs[self.requester_of(row)[:2]]
 
     def transaction_id(self, row: int) -> str:
         """Return a request's transaction id as the client spelled it."""
@@ -648,10 +662,10 @@ class RequestHistory:
     def transaction_ids(self, faculty_id: int | None = None) -> Iterator[str]:
         """Yield the transaction id of every request, or of one faculty's requests."""
         for row in range(len(self.decided)):
-            if faculty_id is None or self.asker_of(row).faculty_id == faculty_id:
+            if faculty_id is None or self.requester_of(row).faculty_id == faculty_id:
                 yield self.transaction_id(row)
 
-    def chosen(self, row: int) -> RoomSelection:
+    def proposed_rooms(self, row: int) -> RoomSelection:
         """Return the rooms proposed to the request at index `row`, as indexes into its term's list of rooms.
 
         The selection is empty if the request was denied.
@@ -662,7 +676,7 @@ class RequestHistory:
         mobile_from = classrooms + labs
         return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
 
-    def release(self, row: int, seq: int | None = None) -> ReleaseRecord:
+    def release_record(self, row: int, seq: int | None = None) -> ReleaseRecord:
         """Return the actor and reason of a request's last release, or of its release or reinstatement `seq`."""
         for reinstatement in self.reinstatements.get(row, ()):
             if seq == reinstatement.released_seq:
@@ -673,10 +687,12 @@ class RequestHistory:
 
     def hours(self, row: int) -> Hours:
         """Return a request's meeting times; empty for the whole week."""
-        requirements = self.wish_of(row).fit
+        requirements = self.parameters_of(row).fit
         return () if requirements is None else requirements.times
 
-    def holders(self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None) -> Iterator[OccupiedRoom]:
+    def room_occupants(
+        self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None
+    ) -> Iterator[OccupiedRoom]:
         """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several.
 
         `rooms` limits the result to these single rooms and the joined rooms that contain them.
@@ -685,13 +701,13 @@ class RequestHistory:
         for position in (position for position in term.used_positions() if position < len(catalog_rooms)):
             room = catalog_rooms[position]
             if rooms is None or room.id in rooms or (room.parts and any(part in rooms for part in room.parts)):
-                for mark in self.marks_in(term, position, seq):
-                    yield self.holder(position, mark, seq)
+                for mark in self.occupant_marks(term, position, seq):
+                    yield self.occupant_of_mark(position, mark, seq)
 
-    def marks_in(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
+    def occupant_marks(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
         """Return the occupants of one room after event `seq` as marks (see `TermRoomHistory`), oldest first."""
         proposal_marks, ended_seqs = term.given.get(position, ()), self.ended
-        end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.rows_until(seq))
+        end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.row_count_until(seq))
         reassignments: Sequence[RoomReassignment] = term.moved.get(position, ())
         if reassignments:
             reassignments = reassignments[: bisect_right(reassignments, seq, key=itemgetter(0))]
@@ -702,11 +718,11 @@ class RequestHistory:
         else:
             marks = self._latest_occupant(proposal_marks[end - 1 : end], reassignments)
         if self.reinstatements:
-            return [mark for mark in marks if not self.ending_at(mark // 2, seq)]
+            return [mark for mark in marks if not self.ending_seq_at(mark // 2, seq)]
         return [mark for mark in marks if not 0 < ended_seqs[mark // 2] <= seq]
 
-    def holder(self, position: int, mark: int, seq: int) -> OccupiedRoom:
-        """Describe a result of `marks_in`."""
+    def occupant_of_mark(self, position: int, mark: int, seq: int) -> OccupiedRoom:
+        """Describe a result of `occupant_marks`."""
         return OccupiedRoom(position, mark // 2, not 0 < self.answered[mark // 2] <= seq, bool(mark % 2))
 
     def _latest_occupant(
@@ -720,7 +736,7 @@ class RequestHistory:
             return [reassignments[-1].mark] if reassignments[-1].is_given else ()
         return proposal_marks
 
-    def note(self, seq: int) -> NonRequestEvent | None:
+    def event_summary(self, seq: int) -> NonRequestEvent | None:
         """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
         return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
 
@@ -746,7 +762,7 @@ class RequestHistory:
         attributions = map(self.attributions.values.__getitem__, self._attribution_numbers)
         return zip(self._attributed_seqs, attributions, strict=True)
 
-    def rows_after(self, seq: int) -> set[int]:
+    def rows_changed_after(self, seq: int) -> set[int]:
         """Return the row indexes of the requests that have events after `seq`."""
         return {row for kind, row in zip(self.kinds[seq:], self.subjects[seq:], strict=True) if kind}
 
@@ -774,16 +790,16 @@ class RequestHistory:
 
     def deadline_us(self, row: int) -> int:
         """Return the log time by which a proposal must be answered, including extensions for server outages."""
-        decided_seq, hold_us = self.decided[row], self.wish_of(row).hold_ms * 1_000
-        extension_us = self._extended_us(self.answered[row] or self.seq) - self._extended_us(decided_seq)
+        decided_seq, hold_us = self.decided[row], self.parameters_of(row).hold_ms * 1_000
+        extension_us = self._total_extension_us(self.answered[row] or self.seq) - self._total_extension_us(decided_seq)
         return self.ts_us(decided_seq) + hold_us + extension_us
 
-    def _extended_us(self, seq: int) -> int:
+    def _total_extension_us(self, seq: int) -> int:
         """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""
-        return self._extensions[bisect_right(self._extensions, seq, key=itemgetter(0)) - 1][1]
+        return self._deadline_extensions[bisect_right(self._deadline_extensions, seq, key=itemgetter(0)) - 1][1]
 
 
-def _marks_of(term: TermRoomHistory, row: int, placements: Placements) -> set[tuple[int, int]]:
+def _occupant_marks_of(term: TermRoomHistory, row: int, placements: Placements) -> set[tuple[int, int]]:
     """Return the position of each of a request's rooms, with the request's mark there (see `TermRoomHistory`)."""
     return {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in placements}
 

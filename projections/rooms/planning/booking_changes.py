@@ -18,7 +18,7 @@ from projections.rooms.commands import (
 from projections.rooms.domain.effects import Booking, effect_between
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.carried_exceptions import carrying_corrections
+from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
 from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.planning.kept_rooms import change_rooms, move_replacement
 from projections.rooms.planning.list_comparison import Conflict, RowComparison
@@ -40,23 +40,28 @@ class BookingChanges:
         dry_run, by_faculty = self._dry_run, preview.options.by_faculty
         before = {
             allocation: dry_run.booking(allocation.faculty_id, allocation.transaction_id)
-            for row in preview.changed
+            for row in preview.changed_rows
             for allocation in row.former
         }
         preview = preview._replace(amendments=self._amend(rows, comparisons, term, by_faculty))
         preview = preview._replace(replacements=self._replace_allocations(rows, term, preview.first_day))
         room_changes = self._change_rooms(rows, comparisons, term, by_faculty)
         for index, _ in preview.replacements:
-            room_changes += move_replacement(dry_run, dry_run.term(term), rows[index], before[rows[index].replaced[0]])
+            room_changes += move_replacement(
+                dry_run, dry_run.term(term), rows[index], before[rows[index].replaced_allocations[0]]
+            )
         preview = preview._replace(room_changes=room_changes)
         for index, row in enumerate(rows):
-            if row.is_refused or not (row.is_amended or row.replaced):
+            if row.is_refused or not (row.is_amended or row.replaced_allocations):
                 continue
             new, effects = dry_run.booking(*row.wish.key), []
             for old in map(before.__getitem__, row.former):
                 if (old.requirements.times, old.placements) != (new.requirements.times, new.placements):
-                    versions = (_from_day(old, preview.first_day), _from_day(new, preview.first_day))
-                    effects.append(effect_between(*versions if row.replaced else (old, new)))
+                    versions = (
+                        _without_past_meetings(old, preview.first_day),
+                        _without_past_meetings(new, preview.first_day),
+                    )
+                    effects.append(effect_between(*versions if row.replaced_allocations else (old, new)))
             rows[index] = row._replace(effects=tuple(effects))
         return preview
 
@@ -107,7 +112,7 @@ class BookingChanges:
         An allocation is released only after all rows that replace it have their rooms. That may free a room for an
         earlier row, so the remaining rows are tried until none succeeds.
         """
-        pending_rows = {index: row for index, row in enumerate(rows) if row.replaced}
+        pending_rows = {index: row for index, row in enumerate(rows) if row.replaced_allocations}
         remaining_uses = Counter(allocation for row in rows for allocation in row.former)
         steps, refusals, is_progress = list[tuple[int, Sequence[SupersededAllocation]]](), {}, True
         while is_progress:
@@ -119,8 +124,8 @@ class BookingChanges:
                     continue
                 self._dry_run.reserve(row.request, None, term)
                 rows[index] = row._replace(exceptions=self._carry_exceptions(row, term, first_day))
-                remaining_uses.subtract(allocation for allocation in row.replaced)
-                released = [allocation for allocation in row.replaced if not remaining_uses[allocation]]
+                remaining_uses.subtract(allocation for allocation in row.replaced_allocations)
+                released = [allocation for allocation in row.replaced_allocations if not remaining_uses[allocation]]
                 steps.append((index, released))
                 for allocation in released:
                     self._dry_run.release(allocation.transaction_id, allocation.faculty_id)
@@ -132,15 +137,17 @@ class BookingChanges:
 
     def _carry_exceptions(self, row: PreviewRow, term: str, first_day: date | None) -> tuple[CorrectPlacements, ...]:
         """Apply a replaced booking's exceptions to the row's new one, and return the corrections that succeed."""
-        if len(row.replaced) > 1:
+        if len(row.replaced_allocations) > 1:
             return ()
-        old = self._dry_run.booking(row.replaced[0].faculty_id, row.replaced[0].transaction_id)
+        old = self._dry_run.booking(row.replaced_allocations[0].faculty_id, row.replaced_allocations[0].transaction_id)
         keeps_name = not any(change.field == SECTIONS for change in row.changes)
-        corrections = carrying_corrections(old, self._dry_run.booking(*row.wish.key), first_day, keeps_name=keeps_name)
+        corrections = corrections_for_exceptions(
+            old, self._dry_run.booking(*row.wish.key), first_day, keeps_name=keeps_name
+        )
         return tuple(correction for correction in corrections if self._dry_run.apply(term, correction) is None)
 
 
-def _from_day(booking: Booking, first_day: date | None) -> Booking:
+def _without_past_meetings(booking: Booking, first_day: date | None) -> Booking:
     """Leave out the past meetings, which a replaced booking keeps."""
     if first_day is None or booking.calendar is None:
         return booking

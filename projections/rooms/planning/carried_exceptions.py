@@ -15,7 +15,7 @@ from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.planning.dry_run import NO_CORRECTION
 
 
-def carrying_corrections(
+def corrections_for_exceptions(
     old: Booking, new: Booking, first_day: date | None, *, keeps_name: bool
 ) -> Iterator[CorrectPlacements]:
     """Yield a correction for the name, one for the cancellations, and one for each move, which may find no room."""
@@ -35,15 +35,17 @@ def carrying_corrections(
         {meeting for meeting in version.meetings if first_day is None or meeting.day >= first_day}
         for version in (series, booked)
     )
-    originals = {meeting: series.moved.get(meeting) for meeting in sorted(wanted - actual)}
+    originals = {meeting: series.moved_meetings.get(meeting) for meeting in sorted(wanted - actual)}
     cancelled = sorted(actual - wanted - set(originals.values()))
     if cancelled:
-        yield NO_CORRECTION._replace(amendments=(amendment._replace(cancels=True),), at=_periods(cancelled, calendar))
+        yield NO_CORRECTION._replace(
+            amendments=(amendment._replace(cancels=True),), at=_meeting_periods(cancelled, calendar)
+        )
     for meeting, original in originals.items():
         replaced = original if original is not None and original in actual - wanted else meeting
         move = amendment._replace(dates=(dated_span_of(meeting),))
-        yield NO_CORRECTION._replace(amendments=(move,), at=_periods([replaced], calendar))
+        yield NO_CORRECTION._replace(amendments=(move,), at=_meeting_periods([replaced], calendar))
 
 
-def _periods(meetings: Iterable[Occurrence], calendar: TermCalendar) -> tuple[Period, ...]:
+def _meeting_periods(meetings: Iterable[Occurrence], calendar: TermCalendar) -> tuple[Period, ...]:
     return Times.of_spans(merged_spans(span_on(*meeting, calendar) for meeting in meetings)).periods()

@@ -24,7 +24,7 @@ class ExistingRequest(NamedTuple):
     outcome: TransactionOutcome
     names: frozenset[str]
 
-    def superseded(self, catalog: Catalog) -> SupersededAllocation:
+    def as_superseded(self, catalog: Catalog) -> SupersededAllocation:
         original, outcome = self.original, self.outcome
         rooms = catalog.names(outcome.positions)
         return SupersededAllocation(
@@ -56,15 +56,15 @@ def match_rows(
 ) -> Mapping[int, RowMatch]:
     """Return the matches of the rows with meeting times, by index. Rows without existing requests are omitted."""
     options = ImportOptions(again, replaces or None)
-    comparison = ListComparison(rows, state, term, list(state.finished_in(term)), options, ListContext())
+    comparison = ListComparison(rows, state, term, list(state.outcomes_in(term)), options, ListContext())
     matches = {}
     for index, row in enumerate(comparison.rows):
-        serving = _existing(row.booking) if row.booking and row.booking.is_active else None
-        former = [_existing(booking) for booking in row.former if booking.is_active]
+        serving = _existing_request(row.booking) if row.booking and row.booking.is_active else None
+        former = [_existing_request(booking) for booking in row.former if booking.is_active]
         if serving or former:
             matches[index] = RowMatch(None, former, serving) if row.amendment else RowMatch(serving, former)
     return matches
 
 
-def _existing(booking: TermBooking) -> ExistingRequest:
+def _existing_request(booking: TermBooking) -> ExistingRequest:
     return ExistingRequest(booking.request, booking.outcome, frozenset(booking.names))

@@ -39,7 +39,7 @@ def preview_change(
     }
     if isinstance(command, Correct | CorrectPlacements) and isinstance(decision.answer, TermChangeResult):
         correction = CorrectPlacements(**command._asdict())
-        is_retry = state.act(command.actor, request_id_of(command.transaction_id)) is not None
+        is_retry = state.find_admin_outcome(command.actor, request_id_of(command.transaction_id)) is not None
         for entry in () if is_retry else (*correction.changes, *correction.amendments):
             if (key := (entry[0], request_id_of(entry[1]))) not in effects:
                 booking = booking_in(state, key)
@@ -63,16 +63,16 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
         number, *dates = event.body
         calendar = TermCalendar.from_plain(*dates)
         for term in (term for term in state.terms.values() if term.number == number):
-            confirmed_requests = dict((*state.confirmed(term), *state.without_rooms(term)))
+            confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
             for key in (*confirmed_requests, *term.past):
                 booking = booking_in(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
 
 
 def booking_in(state: WriteModel, key: TransactionKey) -> Booking:
-    outcome = state.finished(*key)
+    outcome = state.find_outcome(*key)
     assert outcome is not None, "an allocation in an open term has no stored outcome"
-    term = state.term_numbered(outcome.term)
+    term = state.term_by_number(outcome.term)
     past_placements = term.past.get(key)
     booking = Booking(
         faculty_id=key[0],

@@ -56,7 +56,7 @@ class DryRun:
             self._program_ids[faculty_id, name] = program_id
             self.names[faculty_id].add(name)
         while due_events := machine.due(now_us, 1_000):
-            self._evolve(Accepted(due_events, None))
+            self._apply_decision(Accepted(due_events, None))
 
     @property
     def state(self) -> WriteModel:
@@ -77,7 +77,7 @@ class DryRun:
         return term
 
     def outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
-        return self.state.finished(request.faculty_id, request_id_of(request.transaction_id))
+        return self.state.find_outcome(request.faculty_id, request_id_of(request.transaction_id))
 
     def is_held(self, request: ImportedRequest) -> bool:
         return self.state.holds.find(request.faculty_id, request_id_of(request.transaction_id)) is not None
@@ -102,7 +102,7 @@ class DryRun:
             term=term,
             classrooms=request.classrooms,
             labs=request.labs,
-            fit=as_sent(request.fit, self.since),
+            fit=requirements_to_send(request.fit, self.since),
             planned=planned_room_id,
             accept=True,
         )
@@ -110,12 +110,12 @@ class DryRun:
 
     def reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
         decision = self.decide_request(request, planned_room_id, term)
-        self._evolve(decision)
+        self._apply_decision(decision)
         if isinstance(decision.answer, Proposal):  # it was already pending
             decision = self._machine.decide(
                 Answer(request.transaction_id, request.faculty_id, accept=True), self._now_us
             )
-            self._evolve(decision)
+            self._apply_decision(decision)
         assert isinstance(decision.answer, Result), "accepting a proposal must produce a result"
         return decision.answer
 
@@ -128,7 +128,7 @@ class DryRun:
         if amendments or self.since:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
         decision = self._machine.decide(correction, self._now_us)
-        self._evolve(decision)
+        self._apply_decision(decision)
         self.moved.update(change[:2] for change in changes)
         return decision.answer if isinstance(decision.answer, Result) else None
 
@@ -150,10 +150,10 @@ class DryRun:
     def execute(self, command: Command) -> object:
         """Decide and apply any command, and return its answer."""
         decision = self._machine.decide(command, self._now_us)
-        self._evolve(decision)
+        self._apply_decision(decision)
         return decision.answer
 
-    def _evolve(self, decision: Decision) -> None:
+    def _apply_decision(self, decision: Decision) -> None:
         for event in decision.events if isinstance(decision, Accepted) else ():
             self._seq += 1
             self._machine.evolve(event, self._seq, self._now_us)
@@ -174,7 +174,7 @@ class DryRun:
         return number
 
 
-def as_sent(requirements: Requirements | None, since: str) -> Requirements | None:
+def requirements_to_send(requirements: Requirements | None, since: str) -> Requirements | None:
     """Return a row's requirements as they are sent. The primary derives their schedule again."""
     if not since:
         return requirements

@@ -11,7 +11,7 @@ from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import CHANGES_MAX
-from projections.rooms.planning.lower_bound import cannot_join
+from projections.rooms.planning.lower_bound import is_provably_unassignable
 from projections.rooms.planning.partial_assignment import Assignment
 
 MOVES_MAX: Final = 3
@@ -26,7 +26,7 @@ ATTEMPTS_MAX: Final = 5_000
 FREE_ROOMS_TRIED: Final = 2
 
 
-def add_by_moving(assignment: Assignment, order: Sequence[int], goes_on: Callable[[int], bool]) -> None:
+def assign_by_ejection_chains(assignment: Assignment, order: Sequence[int], goes_on: Callable[[int], bool]) -> None:
     """Try a chain for each unassigned section in `order`. No section loses its room.
 
     `goes_on` is called with the number of new sections that have a room; false ends the search.
@@ -34,9 +34,11 @@ def add_by_moving(assignment: Assignment, order: Sequence[int], goes_on: Callabl
     problem = assignment.problem
     placeable_count = sum(map(bool, problem.candidates)) - len(problem.homes)
     for section in order:
-        if not assignment.unassigned >> section & 1 or cannot_join(assignment, section, ~assignment.unassigned):
+        if not assignment.unassigned >> section & 1 or is_provably_unassignable(
+            assignment, section, ~assignment.unassigned
+        ):
             continue
-        unmoved_sections = assignment.unmoved()
+        unmoved_sections = assignment.unmoved_allocations()
         moves_left = CHANGES_MAX - (
             len(problem.homes) - unmoved_sections.bit_count()
         )  # all moves must fit into one correction
@@ -55,7 +57,7 @@ class _Chain:
     """One search, limited to ATTEMPTS_MAX. `unmoved` holds the existing allocations that are in their own rooms."""
 
     def __init__(self, assignment: Assignment, unmoved_sections: int) -> None:
-        self._assignment, self._unmoved_sections, self._attempts = assignment, unmoved_sections, 0
+        self._assignment, self._unmoved_sections, self._attempt_count = assignment, unmoved_sections, 0
 
     def place(self, pending: Sequence[int], placed_sections: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
@@ -67,10 +69,10 @@ class _Chain:
             return True
         assignment = self._assignment
         section, *other_sections = sorted(pending, key=lambda candidate: assignment.free_rooms(candidate).bit_count())
-        for moved_count, displaced_count, room in self._options(section, placed_sections, moves, displaced):
-            if self._attempts >= ATTEMPTS_MAX:
+        for moved_count, displaced_count, room in self._candidate_rooms(section, placed_sections, moves, displaced):
+            if self._attempt_count >= ATTEMPTS_MAX:
                 break
-            self._attempts += 1
+            self._attempt_count += 1
             savepoint = assignment.savepoint()
             evicted_sections = assignment.displace(section, room)
             if self.place(
@@ -83,7 +85,9 @@ class _Chain:
             assignment.rollback(savepoint)
         return False
 
-    def _options(self, section: int, placed_sections: int, moves: int, displaced: int) -> list[tuple[int, int, int]]:
+    def _candidate_rooms(
+        self, section: int, placed_sections: int, moves: int, displaced: int
+    ) -> list[tuple[int, int, int]]:
         """Return (allocations moved, sections displaced, room) for each room within the limits, cheapest first."""
         assignment = self._assignment
         free_rooms = assignment.free_rooms(section)

@@ -34,7 +34,7 @@ class TransactionIds:
         return str(uuid5(_NAMESPACE, f"{self._occurrences[content]} {content}"))
 
 
-def next_id(transaction_id: str) -> str:
+def derive_next_id(transaction_id: str) -> str:
     """Derive the id under which a row is sent again, so that the server does not treat it as a retry."""
     try:
         return str(uuid5(UUID(transaction_id), "again"))

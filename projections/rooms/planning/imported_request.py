@@ -52,5 +52,5 @@ class ImportedRequest(NamedTuple):
         requirements = self.fit or ANY
         return section_name(self.program, requirements.group), *requirements.also
 
-    def states(self, field: str) -> bool:
+    def has_stated_field(self, field: str) -> bool:
         return self.stated is None or field in self.stated

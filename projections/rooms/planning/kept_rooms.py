@@ -33,7 +33,7 @@ def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free
     """Return whether a request for one room may have this one."""
     requirements, catalog = request.fit or ANY, term.catalog
     rooms = term.free_at(requirements.times) if must_be_free else catalog.every
-    rooms &= catalog.open_to(request.faculty_id)
+    rooms &= catalog.rooms_open_to(request.faculty_id)
     return planned_room(catalog, rooms, request.classrooms, request.labs, requirements, room) is not None
 
 
@@ -58,7 +58,7 @@ def change_rooms(dry_run: DryRun, term: Term, comparisons: Mapping[int, RowCompa
         rows[index] = RowAmendment(amendment, booking.request.program, outcome.fit)
 
     # One blocked move would make the servers refuse all. Its section stays, which may block further ones.
-    while blocked := _find_blocked(dry_run, term, {index: changes[row.amendment] for index, row in rows.items()}):
+    while blocked := _find_blocked_rows(dry_run, term, {index: changes[row.amendment] for index, row in rows.items()}):
         refused += blocked
         rows = {index: row for index, row in rows.items() if index not in blocked}
 
@@ -94,7 +94,7 @@ def move_replacement(dry_run: DryRun, term: Term, row: PreviewRow, old: Booking)
     return tuple(correction for correction in corrections if dry_run.apply(term.name, correction) is None)
 
 
-def _find_blocked(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
+def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
     """Return the rows whose new rooms are taken even if all these rows leave their old ones."""
     free_rooms, remaining_times = FreeRooms(term), date_scope(term.calendar, dry_run.since).times
     catalog, moves = term.catalog, []

@@ -11,7 +11,7 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.date_scope import is_term_over
 from projections.rooms.domain.name_matching import name_key
-from projections.rooms.domain.origin import Origin, digest, stated_times
+from projections.rooms.domain.origin import Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -31,7 +31,7 @@ from projections.rooms.planning.row_changes import (
     FieldChange,
     RowMerger,
 )
-from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.section_spelling import with_known_spellings
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking, term_bookings, used_keys
@@ -131,22 +131,22 @@ class ListComparison:
         rows = list(self._list_rows(requests))
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
         self._pairing = RowPairing(
-            rows, timed_bookings, options.list_name, merger.is_unchanged, merger.has_values, merger.may_change
+            rows, timed_bookings, options.list_name, merger.is_unchanged, merger.booking_matches_row, merger.may_change
         )
         self._pairing.run()
         if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
             self._pairing.pair_misread_exams()
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
-        self._hand_bookings = defaultdict[Hashable, list[TermBooking]](list)
-        self._other_lists = defaultdict[Hashable, list[TermBooking]](list)
+        self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
+        self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._index_foreign_bookings(unpaired)
-        self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
+        self._unpaired_bookings = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
         compared = {
-            row.index: self._permitted(row, self._without_past_changes(row, self._compare(row))) for row in rows
+            row.index: self._check_permission(row, self._without_past_changes(row, self._compare(row))) for row in rows
         }
-        self.rows = [compared.get(index) or self._untimed(request) for index, request in enumerate(requests)]
+        self.rows = [compared.get(index) or self._compare_untimed(request) for index, request in enumerate(requests)]
         untimed = (request for request in requests if not (request.fit or ANY).hours)
-        self._is_untimed = bool(requests) and not rows
+        self._has_no_timed_rows = bool(requests) and not rows
         self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
@@ -160,23 +160,23 @@ class ListComparison:
     def _index_foreign_bookings(self, unpaired: Sequence[TermBooking]) -> None:
         """Index by faculty and name the active bookings that were made by hand or by other lists."""
         for booking in unpaired:
-            if booking.is_active and not self._pairing.is_own(booking):
-                by_name = self._other_lists if booking.is_imported else self._hand_bookings
+            if booking.is_active and not self._pairing.is_from_this_list(booking):
+                by_name = self._other_list_bookings if booking.is_imported else self._manual_bookings
                 for name in {*booking.names, booking.displayed_name}:
                     by_name[booking.request.faculty_id, name].append(booking)
 
     def _list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
-        has_classes = any(request.fit and request.fit.hours and not is_event(request.fit) for request in requests)
+        has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
                 # The requests of an earlier preview have their rows' values in their origin.
                 origin = Origin.from_stored(requirements.origin) or Origin(
-                    *Origin.of(requirements)[:4], request.members, self._options.list_name, _short(request.row_id), (),
-                    has_classes and is_event(requirements), "", request.room if request.keeps_room else "",
+                    *Origin.of(requirements)[:4], request.members, self._options.list_name, _shorten_row_id(request.row_id), (),
+                    has_classes and is_short_event(requirements), "", request.room if request.keeps_room else "",
                 )  # fmt: skip
                 yield ListRow(index, request, request.names, origin)
 
-    def _untimed(self, request: ImportedRequest) -> RowComparison:
+    def _compare_untimed(self, request: ImportedRequest) -> RowComparison:
         """Pass on a row without meeting times, which only its id identifies.
 
         A plain row of an unnamed list gets no origin, so that its event keeps the form that older releases read.
@@ -188,39 +188,39 @@ class ListComparison:
         return RowComparison(request)
 
     def _compare(self, row: ListRow) -> RowComparison:
-        if self._options.replaces is False and (earlier_booking := _booked_as_read_earlier(row)):
+        if self._options.replaces is False and (earlier_booking := _booking_from_older_release(row)):
             return RowComparison(row.request, earlier_booking)
         if row.candidates:
-            return self._conflict(row, Conflict.AMBIGUOUS, row.candidates)
+            return self._report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
         if row.former:
             return self._compare_regrouped(row)
         if (booking := row.booking) is None:
             return self._compare_new(row) if row.misread_as is None else self._compare_misread(row, row.misread_as)
         if row.classmates:
-            return self._compare_class(row, booking)
+            return self._compare_cross_listed(row, booking)
         if not booking.is_active:
             return self._compare_ended(row, booking)
-        if self._pairing.is_own(booking):
-            is_misread = not booking.has_origin and is_event(row.origin.times) and not booking.origin.times.weeks
-            if is_misread and not booking.outcome.fit.weeks and not self._adopts(row):
+        if self._pairing.is_from_this_list(booking):
+            is_misread = not booking.has_origin and is_short_event(row.origin.times) and not booking.origin.times.weeks
+            if is_misread and not booking.outcome.fit.weeks and not self._may_adopt_booking(row):
                 changes = list(self._merger.describe(row, booking, [DATES]))
-                return self._conflict(row, Conflict.MISREAD, [booking], changes)
+                return self._report_conflict(row, Conflict.MISREAD, [booking], changes)
             return self._compare_booked(row, booking)
         if booking.is_imported and not booking.origin.list_name and self._options.replaces is not False:
-            return self._adopt(row, booking, [FieldChange(LIST, "", self._options.list_name)])
+            return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
         return RowComparison(row.request, booking)
 
-    def _list_wins(self, row: ListRow) -> bool:
+    def _list_overrides_booking(self, row: ListRow) -> bool:
         return bool(self._options.replaces) or row.index in self._options.overruled
 
-    def _adopts(self, row: ListRow) -> bool:
+    def _may_adopt_booking(self, row: ListRow) -> bool:
         return self._options.adopts or row.index in self._options.overruled
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
         replaces = tuple(booking.outcome.seq for booking in replaced)
         return _with_origin(row.request, row.request.fit or ANY, row.origin._replace(replaces=replaces))
 
-    def _conflict(
+    def _report_conflict(
         self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
     ) -> RowComparison:
         """Leave the bookings alone. If the user chose to add changed rows, the row is a further request instead."""
@@ -228,37 +228,41 @@ class ListComparison:
             return RowComparison(self._new_request(row), former=bookings, changes=changes)
         return RowComparison(row.request, former=bookings, changes=changes, conflict=conflict)
 
-    def _overlapping_hand_bookings(self, row: ListRow) -> list[TermBooking]:
-        return self._overlapping(row, self._hand_bookings_of(row))
+    def _overlapping_manual_bookings(self, row: ListRow) -> list[TermBooking]:
+        return self._overlapping_bookings(row, self._manual_bookings_of(row))
 
-    def _overlapping(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
+    def _overlapping_bookings(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
         meetings = self._merger.meetings
         return [
             booking
             for booking in bookings
-            if is_event(booking.origin.times) == is_event(row.origin.times)
+            if is_short_event(booking.origin.times) == is_short_event(row.origin.times)
             and room_kind(booking) == room_kind(row)
             and meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
         ]
 
-    def _hand_bookings_of(self, row: ListRow) -> list[TermBooking]:
-        bookings = (self._hand_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
+    def _manual_bookings_of(self, row: ListRow) -> list[TermBooking]:
+        bookings = (self._manual_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
         unpaired = (booking for group in bookings for booking in group if booking not in self._pairing.paired)
         return list(dict.fromkeys(unpaired))
 
     def _compare_new(self, row: ListRow) -> RowComparison:
-        if not (overlapping := self._overlapping_hand_bookings(row)):
-            others = self._overlapping(row, self._other_lists.get((row.request.faculty_id, row.names[0]), ()))
-            return RowComparison(self._new_request(row), hand_bookings=self._hand_bookings_of(row), other_lists=others)
+        if not (overlapping := self._overlapping_manual_bookings(row)):
+            others = self._overlapping_bookings(
+                row, self._other_list_bookings.get((row.request.faculty_id, row.names[0]), ())
+            )
+            return RowComparison(
+                self._new_request(row), hand_bookings=self._manual_bookings_of(row), other_lists=others
+            )
         booking = overlapping[0]
         fields = self._merger.changed_fields(row, booking)
         changes = list(self._merger.describe(row, booking, fields))
-        if not self._adopts(row) or overlapping[1:] or booking.names != row.names:
-            return self._conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
+        if not self._may_adopt_booking(row) or overlapping[1:] or booking.names != row.names:
+            return self._report_conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
         self._pairing.paired.add(booking)
-        return self._change(row, booking, fields, fields, changes)
+        return self._change_booking(row, booking, fields, fields, changes)
 
-    def _adopt(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
+    def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
         """Record in a booking that already has a row's values that it now belongs to this list."""
         origin = self._merger.merged_origin(row, booking, ())
         return RowComparison(row.request, booking, self._merger.amendment(row, booking, (), origin), [booking], changes)
@@ -267,51 +271,57 @@ class ListComparison:
         merger = self._merger
         fields = merger.changed_fields(row, booking)
         if not fields:
-            return self._unchanged(row, booking)
+            return self._compare_unchanged(row, booking)
         if self._options.replaces is False:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
-        if HOURS in corrected and is_event(row.origin.times):  # a short course gets its dates and hours together
+        if HOURS in corrected and is_short_event(row.origin.times):  # a short course gets its dates and hours together
             corrected.add(DATES)
-        conflicts = [] if self._list_wins(row) else [field for field in pending if field in corrected]
+        conflicts = [] if self._list_overrides_booking(row) else [field for field in pending if field in corrected]
         changes = list(merger.describe(row, booking, pending, conflicts))
-        if FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids and not self._adopts(row):
-            return self._conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
+        if (
+            FACULTY in fields
+            and booking.request.faculty_id not in self._pairing.faculty_ids
+            and not self._may_adopt_booking(row)
+        ):
+            return self._report_conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
         has_new_times = HOURS in pending or DATES in pending
-        if has_new_times and not self._adopts(row) and self._overlapping_hand_bookings(row):
-            return self._conflict(row, Conflict.HAND_BOOKING, [booking], changes)
+        if has_new_times and not self._may_adopt_booking(row) and self._overlapping_manual_bookings(row):
+            return self._report_conflict(row, Conflict.HAND_BOOKING, [booking], changes)
         applied = [field for field in pending if field not in conflicts]
         if merger.needs_new_request(row, booking, applied) and conflicts:
-            return self._conflict(row, Conflict.CORRECTED, [booking], changes)
+            return self._report_conflict(row, Conflict.CORRECTED, [booking], changes)
         imported = [field for field in fields if field not in conflicts]
         if not imported:
-            return self._conflict(row, Conflict.CORRECTED, [booking], changes)
-        comparison = self._change(row, booking, imported, applied, changes)
+            return self._report_conflict(row, Conflict.CORRECTED, [booking], changes)
+        comparison = self._change_booking(row, booking, imported, applied, changes)
         return comparison._replace(conflict=Conflict.CORRECTED) if conflicts else comparison
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
         if all(field == ROOM or field.startswith(DETAILS) for field in fields):
-            return self._unchanged(row, booking)  # these are no reason for a further room
+            return self._compare_unchanged(row, booking)  # these are no reason for a further room
         pending = self._merger.pending_fields(row, booking, fields)
         if not pending:
-            return self._unchanged(row, booking)
-        return self._conflict(row, Conflict.CORRECTED, [booking], list(self._merger.describe(row, booking, pending)))
+            return self._compare_unchanged(row, booking)
+        return self._report_conflict(
+            row, Conflict.CORRECTED, [booking], list(self._merger.describe(row, booking, pending))
+        )
 
-    def _unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
+    def _compare_unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
         merger, corrections = self._merger, []
         if corrected := merger.corrected_fields(booking):
             corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
         # An interrupted import may have requested the new rooms without releasing the old ones.
-        left_over = [self._left_over[seq] for seq in booking.origin.replaces if seq in self._left_over]
+        left_over = [self._unpaired_bookings[seq] for seq in booking.origin.replaces if seq in self._unpaired_bookings]
         if self._options.replaces is False:
             left_over = []
         self._pairing.paired.update(left_over)
         postponed = merger.postponed_fields(row, booking)
         return RowComparison(row.request, booking, former=left_over, corrections=corrections, postponed=postponed)
 
-    def _change(
+    def _change_booking(
         self, row: ListRow, booking: TermBooking, imported: Sequence[str], applied: Sequence[str],
         changes: Sequence[FieldChange],
     ) -> RowComparison:  # fmt: skip
@@ -348,7 +358,7 @@ class ListComparison:
         amendment = self._merger.amendment(row, booking, applied, origin._replace(room=booking.origin.room))
         return RowComparison(
             row.request, booking, amendment if imported != [ROOM] else None, [booking], changes,
-            room_amendment=Amendment(*booking.request.key, origin=origin.stored()),
+            room_amendment=Amendment(*booking.request.key, origin=origin.to_stored()),
         )  # fmt: skip
 
     def _compare_ended(self, row: ListRow, booking: TermBooking) -> RowComparison:
@@ -360,9 +370,9 @@ class ListComparison:
         if booking.outcome.ending == CONFIRMED:
             if not has_new_times:  # a new enrollment does not revive a class that was cancelled
                 return RowComparison(row.request, booking)
-            if self._options.replaces is None and not self._list_wins(row):
-                return self._conflict(row, Conflict.RELEASED, [booking], changes)
-        elif self._overlapping_hand_bookings(row):
+            if self._options.replaces is None and not self._list_overrides_booking(row):
+                return self._report_conflict(row, Conflict.RELEASED, [booking], changes)
+        elif self._overlapping_manual_bookings(row):
             return self._compare_new(row)
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:
@@ -374,8 +384,10 @@ class ListComparison:
     def _compare_misread(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""
         is_retried = self._options.again and not booking.outcome.released_seq
-        if not (is_retried or self._list_wins(row) or self._options.replaces is False):
-            return self._conflict(row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)])
+        if not (is_retried or self._list_overrides_booking(row) or self._options.replaces is False):
+            return self._report_conflict(
+                row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)]
+            )
         comparison = self._compare_new(row)
         if booking.is_active or comparison.former:
             return comparison
@@ -385,29 +397,29 @@ class ListComparison:
         """Compare a row with bookings that have other sections or names, and must be replaced."""
         changes = [FieldChange(SECTIONS, tuple(name for booking in row.former for name in booking.names), row.names)]
         if self._options.replaces is False:
-            return self._conflict(row, Conflict.MISREAD, row.former, changes)
-        if not self._list_wins(row):
+            return self._report_conflict(row, Conflict.MISREAD, row.former, changes)
+        if not self._list_overrides_booking(row):
             if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in row.former):
-                return self._conflict(row, Conflict.MISREAD, row.former, changes)
+                return self._report_conflict(row, Conflict.MISREAD, row.former, changes)
             for booking in row.former:
                 current = booking.outcome.fit
                 has_exceptions = current.cancelled or current.dates != stated_times(current).dates
                 # Sections that are combined into one class cannot each keep their own exceptions.
                 if self._merger.corrected_fields(booking) or (has_exceptions and len(row.former) > 1):
-                    return self._conflict(row, Conflict.CORRECTED, row.former, changes)
+                    return self._report_conflict(row, Conflict.CORRECTED, row.former, changes)
         return RowComparison(self._new_request(row, row.former), former=row.former, changes=changes)
 
-    def _compare_class(self, row: ListRow, booking: TermBooking) -> RowComparison:
+    def _compare_cross_listed(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
         if row is not row.classmates[0] and self._options.replaces is not False:
             return RowComparison(row.request, booking, same_as=row.classmates[0].index)
-        comparison = self._compare_booked(_as_class(row.classmates, booking), booking)
+        comparison = self._compare_booked(_merge_cross_listed_rows(row.classmates, booking), booking)
         is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(booking.names)
         fields = {change.field for change in comparison.changes}
         if comparison.former and self._options.replaces is False:
-            return self._conflict(row, Conflict.SHARED, [booking], comparison.changes)
-        if TIMES in fields and not is_listed_whole and not self._list_wins(row):
-            return self._conflict(row, Conflict.SHARED, [booking], comparison.changes)
+            return self._report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
+        if TIMES in fields and not is_listed_whole and not self._list_overrides_booking(row):
+            return self._report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
         return comparison._replace(request=row.request) if comparison.booking or comparison.conflict else comparison
 
     def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
@@ -415,13 +427,13 @@ class ListComparison:
         if not self._is_term_over or self._options.replaces is False:
             return comparison
         if comparison.former:
-            return self._conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+            return self._report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
         keys = used_keys(self._state, *row.request.key) if comparison.booking is None else ()
         if any((faculty_id, request_id_of(transaction_id)) in self._term.past for faculty_id, transaction_id in keys):
-            return self._conflict(row, Conflict.TERM_OVER, ())
+            return self._report_conflict(row, Conflict.TERM_OVER, ())
         return comparison
 
-    def _permitted(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+    def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's booking for its row, if the sender may not make it."""
         allowed = self._context.faculty_ids
         if (
@@ -433,7 +445,7 @@ class ListComparison:
             return comparison
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
             return comparison
-        return self._conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
+        return self._report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
 
     def _sort_unpaired(
         self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], rows: Sequence[ListRow]
@@ -441,7 +453,7 @@ class ListComparison:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
         faculty_ids = {request.faculty_id for request in requests}
         faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
-        activities = {is_event(row.origin.times) for row in rows}
+        activities = {is_short_event(row.origin.times) for row in rows}
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
@@ -468,14 +480,14 @@ class ListComparison:
     def _is_missing(self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
-        if not self._pairing.is_own(booking) or not (booking.is_active or self._is_open_denial(booking)):
+        if not self._pairing.is_from_this_list(booking) or not (booking.is_active or self._is_open_denial(booking)):
             return False
         if self._is_term_over:
             return False
         if not outcome.fit.hours:
-            return self._is_untimed and booking.request.key not in self._untimed_keys
+            return self._has_no_timed_rows and booking.request.key not in self._untimed_keys
         # A list of exams says nothing about classes, and one faculty's list nothing about another's sections.
-        is_covered = is_event(origin.times) in activities or (origin.is_beside_classes and False in activities)
+        is_covered = is_short_event(origin.times) in activities or (origin.is_beside_classes and False in activities)
         has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
         return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
 
@@ -485,7 +497,7 @@ class ListComparison:
         return is_denial and (open_denials is None or booking.outcome.seq in open_denials)
 
 
-def _booked_as_read_earlier(row: ListRow) -> TermBooking | None:
+def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
 
     An earlier release read the row differently (see `nodes.imports.released_ids`), so it needs no further room.
@@ -500,19 +512,19 @@ def _booked_as_read_earlier(row: ListRow) -> TermBooking | None:
 
 
 def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:
-    return request._replace(fit=requirements._replace(origin=origin.stored()))
+    return request._replace(fit=requirements._replace(origin=origin.to_stored()))
 
 
-def _short(row_id: str) -> str:
-    return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else digest(row_id)
+def _shorten_row_id(row_id: str) -> str:
+    return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else short_digest(row_id)
 
 
-def _as_class(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
+def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
     """Return one row for a cross-listed class. The sections that these rows do not mention keep their students."""
     lead, old = rows[0], booking.origin
     members = dict(zip(booking.names, old.members, strict=False))
     for row in rows if members else ():
-        if row.request.states("seats"):
+        if row.request.has_stated_field("seats"):
             own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
             members.update(zip(row.names, own_members, strict=False))
     enrollments = [seats for _, seats in members.values()]

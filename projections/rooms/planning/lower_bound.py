@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment, lowest
+from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment, lowest_set_bit
 
 
 class HallSet(NamedTuple):
@@ -37,11 +37,13 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
         return []
     rooms = assignment.rooms
     matching = {
-        lowest(problem.parts[rooms[member]]): member for member in positions_in(sections) if rooms[member] != NO_ROOM
+        lowest_set_bit(problem.parts[rooms[member]]): member
+        for member in positions_in(sections)
+        if rooms[member] != NO_ROOM
     }
     disjoint_sets: list[HallSet] = []
     for section in positions_in(sections & assignment.unassigned):
-        if (search_result := _augment(assignment, matching, section)) is not None:
+        if (search_result := _augment_matching(assignment, matching, section)) is not None:
             competitors, contested_rooms = search_result
             for other in [other for other in disjoint_sets if other.rooms & contested_rooms]:
                 disjoint_sets.remove(other)
@@ -50,7 +52,7 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
     return disjoint_sets
 
 
-def _augment(assignment: Assignment, matching: dict[int, int], section: int) -> tuple[int, int] | None:
+def _augment_matching(assignment: Assignment, matching: dict[int, int], section: int) -> tuple[int, int] | None:
     """Add a section to a matching (room to section) along an alternating path.
 
     If there is no such path, return the sections and the rooms that the search reached.
@@ -72,22 +74,24 @@ def _augment(assignment: Assignment, matching: dict[int, int], section: int) -> 
     return sum(1 << member for member, _ in queue), reached_rooms
 
 
-def cannot_join(assignment: Assignment, section: int, kept: int) -> bool:
+def is_provably_unassignable(assignment: Assignment, section: int, kept: int) -> bool:
     """Return whether it is proven that an unassigned section cannot have a room while the sections `kept` have one."""
     return any(hall_sets(assignment, slot, kept | 1 << section) for slot in assignment.problem.slots[section])
 
 
-def excluded_by(assignment: Assignment, required: int) -> int:
+def unassignable_sections(assignment: Assignment, required: int) -> int:
     """Return the sections that provably have no room in any plan that serves the `required` sections."""
     return sum(
-        1 << section for section in positions_in(assignment.unassigned) if cannot_join(assignment, section, required)
+        1 << section
+        for section in positions_in(assignment.unassigned)
+        if is_provably_unassignable(assignment, section, required)
     )
 
 
-def fewest_unassigned(assignment: Assignment, required: int, excluded: int) -> int:
+def unassigned_lower_bound(assignment: Assignment, required: int, excluded: int) -> int:
     """Return a lower bound on the sections with candidates that stay unassigned if all `required` sections are served.
 
-    `excluded` is the result of `excluded_by`.
+    `excluded` is the result of `unassignable_sections`.
     """
     slots = range(len(assignment.problem.in_slot))
     full_sets = [hall_set for slot in slots for hall_set in hall_sets(assignment, slot, ~excluded)]

@@ -11,7 +11,7 @@ from projections.rooms.planning.problem_encoding import PlanningProblem
 NO_ROOM: Final = -1
 
 
-def lowest(members: int) -> int:
+def lowest_set_bit(members: int) -> int:
     """Return the lowest member of a bitmask, or NO_ROOM if it is empty."""
     return (members & -members).bit_length() - 1
 
@@ -28,8 +28,8 @@ class Assignment:
         self.rooms = [NO_ROOM] * len(problem.sections)
         self.unassigned = sum(1 << section for section, candidates in enumerate(problem.candidates) if candidates)
         self.users = [0] * len(problem.parts)
-        self._occupied = [0] * len(problem.in_slot)
-        self._journal: list[tuple[int, int]] = []
+        self._occupied_by_slot = [0] * len(problem.in_slot)
+        self._undo_log: list[tuple[int, int]] = []
         for section, room in rooms:
             self._set(section, room)
 
@@ -37,7 +37,7 @@ class Assignment:
         """Return the section's candidates that are free. Its own room counts as occupied."""
         problem, occupied = self.problem, 0
         for slot in problem.slots[section]:
-            occupied |= self._occupied[slot]
+            occupied |= self._occupied_by_slot[slot]
         free_rooms = problem.candidates[section] & ~occupied
         if free_rooms & problem.joined:
             free_rooms -= sum(
@@ -49,7 +49,7 @@ class Assignment:
         """Return the sections that occupy the room during the section's meetings."""
         return self.problem.neighbors[section] & self.users[room]
 
-    def unmoved(self) -> int:
+    def unmoved_allocations(self) -> int:
         """Return the existing allocations that are in their own rooms."""
         return sum(
             1 << section for section, home_room in self.problem.homes.items() if self.rooms[section] == home_room
@@ -57,7 +57,7 @@ class Assignment:
 
     def put(self, section: int, room: int) -> None:
         """Give a section a free room, or NO_ROOM."""
-        self._journal.append((section, self.rooms[section]))
+        self._undo_log.append((section, self.rooms[section]))
         self._set(section, room)
 
     def displace(self, section: int, room: int) -> Sequence[int]:
@@ -70,16 +70,16 @@ class Assignment:
 
     def savepoint(self) -> int:
         """Return a value with which `rollback` restores the current rooms, until the next `commit`."""
-        return len(self._journal)
+        return len(self._undo_log)
 
     def rollback(self, savepoint: int = 0) -> None:
         """Undo the changes since a savepoint, by default since the last `commit`."""
-        while len(self._journal) > savepoint:
-            self._set(*self._journal.pop())
+        while len(self._undo_log) > savepoint:
+            self._set(*self._undo_log.pop())
 
     def commit(self) -> None:
         """Keep the changes made so far."""
-        self._journal.clear()
+        self._undo_log.clear()
 
     def restore(self, rooms: Sequence[int]) -> None:
         """Return to an earlier copy of `rooms`, and commit."""
@@ -89,7 +89,7 @@ class Assignment:
         self.commit()
 
     def _set(self, section: int, room: int) -> None:
-        problem, occupied, bit = self.problem, self._occupied, 1 << section
+        problem, occupied, bit = self.problem, self._occupied_by_slot, 1 << section
         for changed_room in (self.rooms[section], room):
             if changed_room == NO_ROOM:
                 self.unassigned ^= bit if problem.candidates[section] else 0

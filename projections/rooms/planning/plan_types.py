@@ -88,7 +88,7 @@ class Plan(NamedTuple):
     - `moves`: the moves to apply, in one correction, before the sections are sent
     - `upper_bound`: no plan with the same options assigns more sections
     - `assigned_in_order`: the number of sections that get a room if they are decided one by one, without a plan
-    - `assigned_ignoring_order`: the number that `ignore_order` assigns; never less than `assigned`
+    - `assigned_ignoring_order`: the number that `ignore_order` assigns; never less than `assigned_count`
     - `full_slots`: in order of time; they may share sections, so their shortages do not add up
     - `unassigned`: the details for each section without a room
     - `timed_out`: whether the time limit ended the search, so that planning again may give another result
@@ -104,14 +104,14 @@ class Plan(NamedTuple):
     timed_out: bool
 
     @property
-    def assigned(self) -> int:
+    def assigned_count(self) -> int:
         """The number of sections that get a room."""
         return len(self.rooms) - len(self.unassigned)
 
     @property
     def is_optimal(self) -> bool:
         """Whether it is proven that no plan with the same options assigns more sections."""
-        return self.assigned == self.upper_bound
+        return self.assigned_count == self.upper_bound
 
 
 class Phase(StrEnum):

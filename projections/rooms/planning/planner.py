@@ -6,18 +6,18 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, cached_property, partial
 
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.planning.ejection_chains import add_by_moving
-from projections.rooms.planning.lower_bound import excluded_by, fewest_unassigned
+from projections.rooms.planning.ejection_chains import assign_by_ejection_chains
+from projections.rooms.planning.lower_bound import unassignable_sections, unassigned_lower_bound
 from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
 from projections.rooms.planning.plan_types import Cause, FullSlot, Move, Phase, Plan, Progress, Section, Unassigned
 from projections.rooms.planning.problem_encoding import PlanningProblem
-from projections.rooms.planning.room_upgrades import improve
-from projections.rooms.planning.search import Search, greedy
+from projections.rooms.planning.room_upgrades import improve_assignment
+from projections.rooms.planning.search import Search, greedy_assignment
 from projections.rooms.planning.shortages import full_slots
-from projections.rooms.planning.term_rooms import MovableAllocation, TermRooms, allocations_of
+from projections.rooms.planning.term_rooms import MovableAllocation, TermRooms, movable_allocations
 from projections.rooms.policies.other_times import OtherTime, TeachingHours
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -48,11 +48,15 @@ def plan_rooms(
       In a running term, only their meetings from the day `since` on move.
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
-    allocations, reporter = allocations_of(state, term, since), _ProgressReporter(out_of_time, progress)
+    allocations, reporter = movable_allocations(state, term, since), _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
     problem, assigned_count = assignment.problem, _assigned_count(assignment)
-    improve(assignment, () if problem.homes else allocations, partial(reporter.goes_on, Phase.IMPROVE, assigned_count))
+    improve_assignment(
+        assignment,
+        () if problem.homes else allocations,
+        partial(reporter.report_and_check_time, Phase.IMPROVE, assigned_count),
+    )
 
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
@@ -63,7 +67,9 @@ def plan_rooms(
     required_sections = (0 if ignore_order else planner.served_in_order) | sum(
         1 << section for section in problem.homes
     )
-    unassigned_bound = fewest_unassigned(assignment, required_sections, excluded_by(assignment, required_sections))
+    unassigned_bound = unassigned_lower_bound(
+        assignment, required_sections, unassignable_sections(assignment, required_sections)
+    )
     slots = full_slots(assignment, term.catalog)
     return Plan(
         rooms=ids[: len(sections)],
@@ -81,18 +87,18 @@ class _ProgressReporter:
     """Reports progress, and remembers whether the time has run out."""
 
     def __init__(self, out_of_time: Callable[[], bool], progress: Progress) -> None:
-        self._out_of_time, self._progress = out_of_time, progress
+        self._is_out_of_time, self._on_progress = out_of_time, progress
         self._assigned_count, self.timed_out = 0, False
 
     def report(self, phase: Phase, assigned: int) -> None:
         """Report the most sections that have had a room so far."""
         self._assigned_count = max(self._assigned_count, assigned)
-        self._progress(phase, self._assigned_count)
+        self._on_progress(phase, self._assigned_count)
 
-    def goes_on(self, phase: Phase, assigned: int) -> bool:
+    def report_and_check_time(self, phase: Phase, assigned: int) -> bool:
         """Report progress, and return whether there is time left."""
         self.report(phase, assigned)
-        self.timed_out = self.timed_out or self._out_of_time()
+        self.timed_out = self.timed_out or self._is_out_of_time()
         return not self.timed_out
 
 
@@ -103,14 +109,14 @@ class _Planner:
         self, term: Term, sections: Sequence[Section], movable: Sequence[MovableAllocation], ignore_order: bool,
         reporter: _ProgressReporter,
     ) -> None:  # fmt: skip
-        self._term, self._sections, self._movable = term, sections, movable
+        self._term, self._sections, self._movable_allocations = term, sections, movable
         self._ignore_order, self._reporter = ignore_order, reporter
         self._problem = PlanningProblem(TermRooms(term), sections, ())
-        self._rooms_in_order = self._decided_in_order()
+        self._rooms_in_order = self._assign_in_list_order()
         self.served_in_order = sum(1 << section for section in self._rooms_in_order)
-        self._earliest_first = range(len(sections))
-        self._largest_first = sorted(
-            self._earliest_first, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
+        self._list_order = range(len(sections))
+        self._largest_first_order = sorted(
+            self._list_order, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
         )
 
     def search(self) -> tuple[Assignment, int]:
@@ -119,13 +125,17 @@ class _Planner:
         Either search can be the luckier one, so both run in both modes unless the result is already certain. Each mode
         starts with its own, in case the time runs out.
         """
-        unordered = greedy(self._problem)
-        unassigned_bound = fewest_unassigned(unordered, 0, 0)
+        unordered = greedy_assignment(self._problem)
+        unassigned_bound = unassigned_lower_bound(unordered, 0, 0)
         ordered_assignment = self._search_in_order() if unassigned_bound and not self._ignore_order else None
         search = Search(unordered, 0, self._progress_callback(Phase.SEARCH, ignores_order=True))
-        search.maximize(unassigned_bound)
-        search.prioritize(self._largest_first)
-        if self._ignore_order and unordered.unassigned.bit_count() == unassigned_bound and not self._movable:
+        search.maximize_assigned(unassigned_bound)
+        search.assign_by_priority(self._largest_first_order)
+        if (
+            self._ignore_order
+            and unordered.unassigned.bit_count() == unassigned_bound
+            and not self._movable_allocations
+        ):
             return unordered, _assigned_count(unordered)
         if ordered_assignment is None:
             ordered_assignment = self._search_in_order() if unordered.unassigned else unordered
@@ -134,17 +144,21 @@ class _Planner:
             and not unordered.unassigned & self.served_in_order
         ):
             ordered_assignment = Assignment(self._problem, enumerate(unordered.rooms))
-            self._ordered_search(ordered_assignment).prioritize(self._earliest_first)
-        ordered_assignment = self._with_moves(ordered_assignment, ignores_order=False)
-        best_assignment = max(self._with_moves(unordered, ignores_order=True), ordered_assignment, key=_assigned_count)
+            self._ordered_search(ordered_assignment).assign_by_priority(self._list_order)
+        ordered_assignment = self._improve_by_moving(ordered_assignment, ignores_order=False)
+        best_assignment = max(
+            self._improve_by_moving(unordered, ignores_order=True), ordered_assignment, key=_assigned_count
+        )
         return best_assignment if self._ignore_order else ordered_assignment, _assigned_count(best_assignment)
 
     def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""
         is_selected_mode = ignores_order == self._ignore_order
-        return lambda assigned_count: self._reporter.goes_on(phase, assigned_count if is_selected_mode else 0)
+        return lambda assigned_count: self._reporter.report_and_check_time(
+            phase, assigned_count if is_selected_mode else 0
+        )
 
-    def _decided_in_order(self) -> Mapping[int, int]:
+    def _assign_in_list_order(self) -> Mapping[int, int]:
         """Return the room of each section that gets one without a plan. The time limit does not cut this short."""
         rooms, rooms_by_section = TermRooms(self._term), {}
         for index, section in enumerate(self._sections):
@@ -157,28 +171,34 @@ class _Planner:
     def _search_in_order(self) -> Assignment:
         """Add as many sections as possible to those that list order serves, preferring earlier ones."""
         assignment = Assignment(self._problem, self._rooms_in_order.items())
-        excluded_sections = excluded_by(assignment, self.served_in_order)
+        excluded_sections = unassignable_sections(assignment, self.served_in_order)
         search = self._ordered_search(assignment)
-        search.maximize(fewest_unassigned(assignment, self.served_in_order, excluded_sections), excluded_sections)
-        search.prioritize(self._earliest_first)
+        search.maximize_assigned(
+            unassigned_lower_bound(assignment, self.served_in_order, excluded_sections), excluded_sections
+        )
+        search.assign_by_priority(self._list_order)
         return assignment
 
     def _ordered_search(self, assignment: Assignment) -> Search:
         return Search(assignment, self.served_in_order, self._progress_callback(Phase.SEARCH, ignores_order=False))
 
-    def _with_moves(self, assignment: Assignment, *, ignores_order: bool) -> Assignment:
+    def _improve_by_moving(self, assignment: Assignment, *, ignores_order: bool) -> Assignment:
         """Add further sections by moving existing allocations, if that is allowed and needed."""
-        if not self._movable or NO_ROOM not in assignment.rooms:
+        if not self._movable_allocations or NO_ROOM not in assignment.rooms:
             return assignment
         problem = self._problem_with_moves
         extended_assignment = Assignment(problem, (*enumerate(assignment.rooms), *problem.homes.items()))
-        order = self._largest_first if ignores_order else self._earliest_first
-        add_by_moving(extended_assignment, order, self._progress_callback(Phase.MOVE, ignores_order=ignores_order))
+        order = self._largest_first_order if ignores_order else self._list_order
+        assign_by_ejection_chains(
+            extended_assignment, order, self._progress_callback(Phase.MOVE, ignores_order=ignores_order)
+        )
         return extended_assignment
 
     @cached_property
     def _problem_with_moves(self) -> PlanningProblem:
-        return PlanningProblem(TermRooms(self._term, self._movable), self._sections, self._movable)
+        return PlanningProblem(
+            TermRooms(self._term, self._movable_allocations), self._sections, self._movable_allocations
+        )
 
 
 def _assigned_count(assignment: Assignment) -> int:
@@ -206,19 +226,19 @@ def _explain_unassigned(
         if len(requested_times(term.calendar, requirements.times).spans) < len(Times.of(requirements.times).spans):
             return None  # a meeting would never take place
         shifted_section = section._replace(fit=requirements)
-        position = rooms.best_fit(shifted_section) if rooms.available(shifted_section) else None
+        position = rooms.best_fit(shifted_section) if rooms.available_rooms(shifted_section) else None
         return None if position is None else term.catalog.ids[position]
 
     @cache
     def other_times(section: Section) -> Sequence[OtherTime]:
-        calendar = counting_calendar(section.fit, term.calendar)
+        calendar = week_numbering_calendar(section.fit, term.calendar)
         return teaching_hours.other_times(section.fit, partial(free_room, section), calendar)
 
     unassigned = {}
     for index, section in enumerate(problem.sections):
         if assignment.rooms[index] != NO_ROOM:
             continue
-        if not rooms.suitable(section):
+        if not rooms.suitable_rooms(section):
             unassigned[index] = Unassigned(Cause.NO_SUITABLE_ROOM, ())
             continue
         cause = Cause.FULL_SLOT if index in competing_sections else Cause.NO_SINGLE_ROOM

@@ -46,7 +46,7 @@ class ImportPreview:
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
         self._dry_run, self._seq = DryRun(machine, seq, now_us, faculties), seq
 
-    def trials(
+    def preview_rows(
         self, wishes: Sequence[ImportedRequest], term: str, *, again: bool = False, replaces: bool = False
     ) -> Iterator[PreviewRow]:
         """Yield the preview of each request, decided in file order without a plan. See `ImportOptions`."""
@@ -78,7 +78,7 @@ class ImportPreview:
             ):
                 return resumed_preview
             replanned = self.run(wishes, term, options, out_of_time, progress, context=context)
-            return replanned if replanned.assigned > resumed_preview.assigned else resumed_preview
+            return replanned if replanned.assigned_count > resumed_preview.assigned_count else resumed_preview
         if options.in_order or options.ignore_order or len(set(map(_is_section, wishes))) < 2:
             return self._run(wishes, term, options, planner, context)
         # Requests for several rooms are sent before the plan, so they could take the room of an earlier row.
@@ -109,7 +109,7 @@ class ImportPreview:
         """Decide the requests in the order in which they will be sent."""
         dry_run, open_term = self._dry_run, self._dry_run.term(term)
         dry_run.since = since_in_effect(options.since, open_term.calendar)
-        outcomes = list(dry_run.state.finished_in(open_term))
+        outcomes = list(dry_run.state.outcomes_in(open_term))
         comparison = ListComparison(requests, dry_run.state, open_term, outcomes, options, context)
         preparer = RowPreparer(dry_run, open_term, options, context.history)
         rows = [preparer.prepare(index, row) for index, row in enumerate(comparison.rows)]
@@ -119,14 +119,14 @@ class ImportPreview:
                 for row, earlier_row in zip(rows, earlier.rows, strict=True)
             ]
         preview = ListPreview(
-            rows, options, (), calendar=open_term.calendar, missing=list(map(preparer.unpaired, comparison.missing)),
-            unlisted=list(map(preparer.unpaired, comparison.unlisted)),
-            unclear=[(key, preparer.unpaired(booking)) for key, booking in comparison.unclear], seq=self._seq,
+            rows, options, (), calendar=open_term.calendar, missing=list(map(preparer.describe_unpaired, comparison.missing)),
+            unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
+            unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear], seq=self._seq,
         )  # fmt: skip
         room_counts = self._rooms_allocated(open_term, outcomes)
-        for booking in preview.withdrawn:
+        for booking in preview.withdrawn_bookings:
             dry_run.release(booking.transaction_id, booking.faculty_id)
-        if preview.changed:
+        if preview.changed_rows:
             preview = BookingChanges(dry_run).apply(preview, rows, comparison.rows, term)
         preview = self._decide_rows(preview, rows, term, planner)
         for index, stored_row in preparer.retried.items():
@@ -135,7 +135,7 @@ class ImportPreview:
         self._add_room_details(rows, open_term, *room_counts)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
-                rows[index] = _as_classmate(rows[index].wish, rows[row.same_as])
+                rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])
         return preview
 
     def _keep_rooms(self, rows: list[PreviewRow], indexes: Iterable[int], term: str) -> list[int]:
@@ -261,7 +261,7 @@ class ImportPreview:
             if not outcome.released_seq:
                 by_transaction[key] = len(outcome.positions)
                 by_program[key[0], outcome.program_id] += by_transaction[key]
-        for hold in self._dry_run.state.holds.of_term(term):
+        for hold in self._dry_run.state.holds.holds_in_term(term):
             reserved = hold.reserved
             room_count = len(reserved.classrooms + reserved.labs + reserved.mobile)
             by_transaction[reserved.faculty_id, hold.request_id] = room_count
@@ -300,7 +300,7 @@ class ImportPreview:
         return is_suitable(row.planned, row.wish, self._dry_run.term(term), must_be_free=True)
 
 
-def _as_classmate(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
+def _as_cross_listed_member(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
     """Return a row that shares the request of `lead`, the row that stands for their cross-listed class."""
     if lead.original is not None or lead.is_refused:
         return lead._replace(wish=request)

@@ -93,7 +93,7 @@ class PreviewRow(NamedTuple):
         return self.original or self.wish
 
     @property
-    def replaced(self) -> Sequence[SupersededAllocation]:
+    def replaced_allocations(self) -> Sequence[SupersededAllocation]:
         """The allocations to release once the row has its rooms, if changed rows replace theirs."""
         former = () if self.conflict else self.former
         return [allocation for allocation in former if allocation.transaction_id != self.wish.transaction_id]
@@ -119,7 +119,7 @@ class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
-    after the previous one has finished: `withdrawn`, `amendments`, `replacements`, `room_changes`, `first`, `moves`,
+    after the previous one has finished: `withdrawn_bookings`, `amendments`, `replacements`, `room_changes`, `first`, `moves`,
     `planned`, `last`.
 
     amendments: The amendments of each correction.
@@ -162,7 +162,7 @@ class ListPreview(NamedTuple):
         return is_term_over(self.calendar, self.options.since)
 
     @property
-    def withdrawn(self) -> Sequence[UnpairedBooking]:
+    def withdrawn_bookings(self) -> Sequence[UnpairedBooking]:
         """The missing bookings to release, or to dismiss if they were denied."""
         return self.missing if self.options.releases_missing else ()
 
@@ -177,7 +177,7 @@ class ListPreview(NamedTuple):
         return since_in_effect(self.options.since, self.calendar)
 
     @property
-    def wishes(self) -> Sequence[ImportedRequest]:
+    def imported_requests(self) -> Sequence[ImportedRequest]:
         """The requests, in file order."""
         return [row.wish for row in self.rows]
 
@@ -187,7 +187,7 @@ class ListPreview(NamedTuple):
         return {row.wish.transaction_id: row.planned for row in self.rows if row.planned}
 
     @property
-    def changed(self) -> Sequence[PreviewRow]:
+    def changed_rows(self) -> Sequence[PreviewRow]:
         """The changed rows that are to change their sections' allocations."""
         rows = self.rows if self.options.replaces is not False else ()
         return [row for row in rows if row.former and (row.is_amended or not row.conflict)]
@@ -195,21 +195,21 @@ class ListPreview(NamedTuple):
     @property
     def changed_faculties(self) -> set[int]:
         """The ids of the faculties whose existing requests the import changes or releases."""
-        faculty_ids = {allocation.faculty_id for row in self.changed for allocation in row.former}
-        return faculty_ids | {booking.faculty_id for booking in self.withdrawn}
+        faculty_ids = {allocation.faculty_id for row in self.changed_rows for allocation in row.former}
+        return faculty_ids | {booking.faculty_id for booking in self.withdrawn_bookings}
 
     @property
-    def pending(self) -> Sequence[PreviewRow]:
+    def rows_to_send(self) -> Sequence[PreviewRow]:
         """The rows that are to be sent, because they are new or changed."""
-        return [row for row in self.rows if not row.is_refused and (not row.seq or row.replaced)]
+        return [row for row in self.rows if not row.is_refused and (not row.seq or row.replaced_allocations)]
 
     @property
-    def assigned(self) -> int:
+    def assigned_count(self) -> int:
         """The number of requests that have a room once the import is sent."""
         return sum(row.has_room for row in self.rows)
 
     @property
-    def unassigned(self) -> Mapping[int, Unassigned]:
+    def unassigned_reasons(self) -> Mapping[int, Unassigned]:
         """The plan's explanation for each section that it leaves without a room, by row index."""
         by_section = self.plan.unassigned.items() if self.plan else ()
         return {

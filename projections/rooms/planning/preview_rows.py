@@ -9,12 +9,12 @@ from typing import Final
 from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.dry_run import DryRun
-from projections.rooms.planning.import_ids import next_id
+from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import RowComparison
@@ -22,7 +22,7 @@ from projections.rooms.planning.preview_results import PreviewRow, UnpairedBooki
 from projections.rooms.planning.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.row_dates import without_past
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
-from projections.rooms.policies.best_fit import index_of
+from projections.rooms.policies.best_fit import catalog_index
 from projections.rooms.state.outcomes import CONFIRMED
 from projections.rooms.state.term import Term
 
@@ -36,8 +36,8 @@ class RowPreparer:
     """
 
     def __init__(self, dry_run: DryRun, term: Term, options: ImportOptions, history: ImportHistory) -> None:
-        self._dry_run, self._term, self._options, self._withdrawn = dry_run, term, options, history.withdrawn
-        self._labelled = index_of(term.catalog).labelled
+        self._dry_run, self._term, self._options, self._withdrawn_seqs = dry_run, term, options, history.withdrawn
+        self._rooms_by_label = catalog_index(term.catalog).labelled
         self.retried: dict[int, PreviewRow] = {}
 
     def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
@@ -45,21 +45,21 @@ class RowPreparer:
             comparison = comparison._replace(changes=list(map(self._with_faculty_names, comparison.changes)))
         request, booking = comparison.request, comparison.booking
         if booking is not None:
-            return self._served_by(comparison, booking)
+            return self._row_for_booking(comparison, booking)
         self._dry_run.program_id(request.faculty_id, request.program)
         row = PreviewRow(
-            request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].alike(request.program),
-            former=self._allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
-            hand_bookings=self._allocations(comparison.hand_bookings),
-            other_lists=self._allocations(comparison.other_lists),
+            request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].similar_names(request.program),
+            former=self._superseded_allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
+            hand_bookings=self._superseded_allocations(comparison.hand_bookings),
+            other_lists=self._superseded_allocations(comparison.other_lists),
         )  # fmt: skip
         if comparison.conflict is not None:
             return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)
         if not (request.fit or ANY).hours:
-            return self._by_id(index, row)
+            return self._prepare_untimed_row(index, row)
         if comparison.retries is not None:
-            stored_row = self._served_by(comparison, comparison.retries)
-            if not self._retries(index, stored_row):
+            stored_row = self._row_for_booking(comparison, comparison.retries)
+            if not self._should_retry(index, stored_row):
                 return stored_row
         return self._as_new_request(row)
 
@@ -69,23 +69,23 @@ class RowPreparer:
         names = self._dry_run.faculties
         return change._replace(before=names.get(change.before, change.before), after=names[change.after])
 
-    def unpaired(self, booking: TermBooking) -> UnpairedBooking:
+    def describe_unpaired(self, booking: TermBooking) -> UnpairedBooking:
         request, rooms = booking.request, booking.rooms(self._term, self._options.since)
         return UnpairedBooking(
             request.transaction_id, request.faculty_id, request.program, booking.outcome.fit, rooms,
             not booking.is_active,
         )  # fmt: skip
 
-    def _allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
-        return tuple([booking.superseded(self._term, self._options.since) for booking in bookings])
+    def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
+        return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])
 
-    def _retries(self, index: int, stored_row: PreviewRow) -> bool:
+    def _should_retry(self, index: int, stored_row: PreviewRow) -> bool:
         """Decide whether to try a request without rooms again. One that no room could satisfy always is."""
         if self._options.again or stored_row.result.status == INVALID:
             self.retried[index] = stored_row
         return index in self.retried
 
-    def _served_by(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
+    def _row_for_booking(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
         """Return a row that an existing request serves."""
         row, outcome = comparison.request, booking.outcome
         original = ImportedRequest(row.line, *booking.request[1:])
@@ -96,7 +96,7 @@ class RowPreparer:
         has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar), result, not is_amended, 0, (),
-            former=self._allocations(comparison.former), is_released=booking.is_released, original=original,
+            former=self._superseded_allocations(comparison.former), is_released=booking.is_released, original=original,
             is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
             seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
             corrections=comparison.corrections, postponed=comparison.postponed,
@@ -109,12 +109,14 @@ class RowPreparer:
             return False
         room_mask = sum(1 << room for room in booking.outcome.positions)
         applied = (*current.wishes, row.room) if booking.origin.room else current.wishes
-        preferences = (spelling(label) for label in requirements.wishes if label not in applied)
+        preferences = (normalize_name(label) for label in requirements.wishes if label not in applied)
         can_amend_needs = self._dry_run.state.directory.is_active
-        has_other_needs = not can_amend_needs and row.states("needs") and set(requirements.needs) != set(current.needs)
-        return has_other_needs or any(room_mask & ~self._labelled.get(label, room_mask) for label in preferences)
+        has_other_needs = (
+            not can_amend_needs and row.has_stated_field("needs") and set(requirements.needs) != set(current.needs)
+        )
+        return has_other_needs or any(room_mask & ~self._rooms_by_label.get(label, room_mask) for label in preferences)
 
-    def _by_id(self, index: int, row: PreviewRow) -> PreviewRow:
+    def _prepare_untimed_row(self, index: int, row: PreviewRow) -> PreviewRow:
         """Return a row without meeting times. It was sent before if its id, or one derived from it, is known."""
         request, latest = row.wish, None
         while (outcome := self._dry_run.outcome(request)) is not None:
@@ -122,12 +124,12 @@ class RowPreparer:
                 wish=request, result=self._dry_run.stored_result(request, outcome), is_known=True,
                 is_released=bool(outcome.released_seq), seq=outcome.seq,
             )  # fmt: skip
-            if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn:
+            if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn_seqs:
                 return latest
-            if outcome.seq in self._withdrawn:
+            if outcome.seq in self._withdrawn_seqs:
                 latest = None
-            request = request._replace(transaction_id=next_id(request.transaction_id))
-        if self._dry_run.is_held(request) or latest is None or self._retries(index, latest):
+            request = request._replace(transaction_id=derive_next_id(request.transaction_id))
+        if self._dry_run.is_held(request) or latest is None or self._should_retry(index, latest):
             return row._replace(wish=request, is_known=self._dry_run.is_held(request))
         return latest
 
@@ -137,9 +139,9 @@ class RowPreparer:
         had_rooms = bool(row.former) and self._options.replaces is not False
         while (outcome := self._dry_run.outcome(request)) is not None:
             had_rooms = had_rooms or bool(outcome.released_seq)
-            request = request._replace(transaction_id=next_id(request.transaction_id))
+            request = request._replace(transaction_id=derive_next_id(request.transaction_id))
         requirements = request.fit or ANY
-        missing_labels = [label for label in requirements.wishes if spelling(label) not in self._labelled]
+        missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
             requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))

@@ -50,7 +50,7 @@ class PlanningProblem:
         self.numbers = {position: number for number, position in enumerate(self.positions)}
         self.seats = [catalog.rooms[position].seats for position in self.positions]
         self.building = [catalog.building_at[position] for position in self.positions]
-        self.parts = [self._renumbered(catalog.bits[position]) for position in self.positions]
+        self.parts = [self._renumber_rooms(catalog.bits[position]) for position in self.positions]
         self.joined = sum(1 << room for room, parts in enumerate(self.parts) if parts != 1 << room)
         self.overlapping = [
             [other for other in positions_in(parts | self.joined) if self.parts[other] & parts] for parts in self.parts
@@ -59,15 +59,18 @@ class PlanningProblem:
     def _encode_sections(
         self, rooms: TermRooms, new_sections: Sequence[Section], movable: Sequence[MovableAllocation]
     ) -> None:
-        renumbered = cache(self._renumbered)
+        renumbered = cache(self._renumber_rooms)
         self.sections = [*new_sections, *(allocation.section for allocation in movable)]
         self.homes = {
             index: self.numbers[allocation.room] for index, allocation in enumerate(movable, len(new_sections))
         }
-        choices = [*map(rooms.available, new_sections), *(_destinations(rooms, allocation) for allocation in movable)]
+        choices = [
+            *map(rooms.available_rooms, new_sections),
+            *(_possible_rooms(rooms, allocation) for allocation in movable),
+        ]
         self.candidates = [renumbered(choice) for choice in choices]
         self.levels = [
-            [renumbered(level) for level in rooms.ranked(section, choice)]
+            [renumbered(level) for level in rooms.rank_rooms(section, choice)]
             for section, choice in zip(self.sections, choices, strict=True)
         ]
 
@@ -85,7 +88,7 @@ class PlanningProblem:
         }
         self.neighbors = [neighbors[hours] for hours in times]
 
-    def _renumbered(self, room_mask: int) -> int:
+    def _renumber_rooms(self, room_mask: int) -> int:
         flags = f"{room_mask:0{len(self.positions)}b}"[::-1]
         return int("0" + "".join([flags[position] for position in reversed(self.positions)]), 2)
 
@@ -94,7 +97,7 @@ class PlanningProblem:
         return reduce(or_, (self.parts[room] for room in positions_in(rooms & self.joined)), rooms & ~self.joined)
 
 
-def _destinations(rooms: TermRooms, allocation: MovableAllocation) -> int:
+def _possible_rooms(rooms: TermRooms, allocation: MovableAllocation) -> int:
     """Return the rooms in which an allocation may end up, including its own even if that is not suitable.
 
     As in a correction, a request that states no requirements needs as many seats as its present room has.
@@ -102,4 +105,4 @@ def _destinations(rooms: TermRooms, allocation: MovableAllocation) -> int:
     section, requirements = allocation.section, allocation.section.fit
     if not (requirements.seats or requirements.needs or requirements.wishes):
         section = section._replace(fit=requirements._replace(seats=rooms.catalog.rooms[allocation.room].seats))
-    return rooms.available(section) | 1 << allocation.room
+    return rooms.available_rooms(section) | 1 << allocation.room

@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment, lowest
+from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment, lowest_set_bit
 from projections.rooms.planning.term_rooms import MovableAllocation
 
 BUILDING_COST: Final = 10**12
@@ -31,7 +31,7 @@ DISPLACED_MAX: Final = 2
 PASSES_MAX: Final = 6
 
 
-def improve(assignment: Assignment, fixed: Iterable[MovableAllocation], goes_on: Callable[[], bool]) -> None:
+def improve_assignment(assignment: Assignment, fixed: Iterable[MovableAllocation], goes_on: Callable[[], bool]) -> None:
     """Exchange rooms until a pass gains nothing, or `goes_on` returns false.
 
     `fixed` holds the existing allocations outside the problem, whose buildings attract their courses' other sections.
@@ -53,7 +53,7 @@ def improve(assignment: Assignment, fixed: Iterable[MovableAllocation], goes_on:
         for course in exchanges.courses:
             if not goes_on():
                 return
-            exchanges.gather_course(course)
+            exchanges.move_course_together(course)
         if not exchanges.changed:
             return
 
@@ -66,7 +66,7 @@ class _Course:
         self.in_building: dict[int, int] = {}
         self.pair_cost = 0
 
-    def count(self, building: int, change: int) -> None:
+    def adjust_building_count(self, building: int, change: int) -> None:
         self.in_building[building] = self.in_building.get(building, 0) + change
         if not self.in_building[building]:
             del self.in_building[building]
@@ -83,20 +83,20 @@ class _Exchanges:
         problem = assignment.problem
         self.random, self.total = Random(0), 0
         self.changed: set[int] = set()
-        self._undo: list[tuple[int, int]] = []
-        self._pinned_sections = assignment.unmoved()
+        self._undo_log: list[tuple[int, int]] = []
+        self._pinned_sections = assignment.unmoved_allocations()
         self._rooms_by_building = Counter[int]()
         for room, building in enumerate(problem.building):
             self._rooms_by_building[building] |= 1 << room
         courses = defaultdict[tuple[int, int], _Course](_Course)
-        self._course_of = [courses[section.faculty_id, section.program_id] for section in problem.sections]
+        self._course_by_section = [courses[section.faculty_id, section.program_id] for section in problem.sections]
         self.courses = list(courses.values())
         for (faculty_id, program_id, *_), _, position, *_ in fixed:
-            courses[faculty_id, program_id].count(problem.building[problem.numbers[position]], 1)
+            courses[faculty_id, program_id].adjust_building_count(problem.building[problem.numbers[position]], 1)
         for section, room in enumerate(assignment.rooms):
             if room != NO_ROOM:
-                self._course_of[section].sections.append(section)
-                self._course_of[section].count(problem.building[room], 1)
+                self._course_by_section[section].sections.append(section)
+                self._course_by_section[section].adjust_building_count(problem.building[room], 1)
         for course in self.courses:
             course.pair_cost = BUILDING_COST // max(1, sum(course.in_building.values()) - 1)
 
@@ -109,16 +109,16 @@ class _Exchanges:
         cost = self._cost(section, room)
         free_rooms = self._assignment.free_rooms(section)
         better_rooms: list[int] = []
-        for other in self._best_first(section, -1 if displaced_max else free_rooms):
+        for other in self._rooms_by_cost(section, -1 if displaced_max else free_rooms):
             if self._cost(section, other) >= cost:
                 break
             if len(better_rooms) == ROOMS_TRIED:
-                better_rooms.append(next(self._best_first(section, free_rooms)))
+                better_rooms.append(next(self._rooms_by_cost(section, free_rooms)))
                 break
             better_rooms.append(other)
         self._commit_if(self._place(section, better_rooms, displaced_max, cost) and self.total < cost_before)
 
-    def gather_course(self, course: _Course) -> None:
+    def move_course_together(self, course: _Course) -> None:
         """Move all sections of a split course into one building if that lowers the total cost."""
         if len(course.in_building) < 2:
             return
@@ -140,7 +140,7 @@ class _Exchanges:
             return False
         self._put(section, NO_ROOM)
         return self._place(
-            section, list(islice(self._best_first(section, room_mask), ROOMS_TRIED)), DISPLACED_MAX, None
+            section, list(islice(self._rooms_by_cost(section, room_mask), ROOMS_TRIED)), DISPLACED_MAX, None
         )
 
     def _place(self, section: int, rooms: Sequence[int], displaced_max: int, limit: int | None) -> bool:
@@ -160,7 +160,7 @@ class _Exchanges:
             for other in positions_in(blockers):
                 if not (free_rooms := assignment.free_rooms(other)):
                     break
-                cost += self._cost_of_leaving(other, next(self._best_first(other, free_rooms)))
+                cost += self._cost_of_leaving(other, next(self._rooms_by_cost(other, free_rooms)))
             else:
                 if limit is None or cost < limit:
                     best_room, limit = room, cost
@@ -173,16 +173,16 @@ class _Exchanges:
         for other in displaced_sections:
             if not (free_rooms := assignment.free_rooms(other)):
                 return False
-            self._put(other, next(self._best_first(other, free_rooms)))
+            self._put(other, next(self._rooms_by_cost(other, free_rooms)))
         return True
 
-    def _best_first(self, section: int, room_mask: int) -> Iterator[int]:
+    def _rooms_by_cost(self, section: int, room_mask: int) -> Iterator[int]:
         """Yield the rooms in `room_mask` that are candidates of the section, cheapest first."""
         home_room = self._problem.homes.get(section)
         if home_room is not None and room_mask >> home_room & 1:
             yield home_room
         by_count: dict[int, int] = {}
-        for building, count in self._course_of[section].in_building.items():
+        for building, count in self._course_by_section[section].in_building.items():
             by_count[count] = by_count.get(count, 0) | self._rooms_by_building[building]
         areas = [by_count[count] for count in sorted(by_count, reverse=True)]
         for level in self._problem.levels[section]:
@@ -191,12 +191,12 @@ class _Exchanges:
                 area_rooms = remaining_rooms & area
                 remaining_rooms ^= area_rooms
                 while area_rooms:
-                    yield lowest(area_rooms)
+                    yield lowest_set_bit(area_rooms)
                     area_rooms &= area_rooms - 1
 
     def _cost(self, section: int, room: int) -> int:
         """Return the cost of putting an unplaced section into a room."""
-        problem, course = self._problem, self._course_of[section]
+        problem, course = self._problem, self._course_by_section[section]
         if problem.homes.get(section) == room:
             cost = -MOVE_COST
         else:
@@ -211,27 +211,31 @@ class _Exchanges:
         """Return the cost of moving a placed section to another room."""
         room, building = self._assignment.rooms[section], self._problem.building
         # `_cost` takes the section itself for a neighbor in its present building.
-        self_bonus = self._course_of[section].pair_cost if building[room] != building[destination] else 0
+        self_bonus = self._course_by_section[section].pair_cost if building[room] != building[destination] else 0
         return self._cost(section, destination) - self._cost(section, room) - self_bonus
 
     def _put(self, section: int, room: int) -> None:
-        course, building, old_room = self._course_of[section], self._problem.building, self._assignment.rooms[section]
-        self._undo.append((section, old_room))
+        course, building, old_room = (
+            self._course_by_section[section],
+            self._problem.building,
+            self._assignment.rooms[section],
+        )
+        self._undo_log.append((section, old_room))
         if old_room != NO_ROOM:
-            course.count(building[old_room], -1)
+            course.adjust_building_count(building[old_room], -1)
             self.total -= self._cost(section, old_room)
         if room != NO_ROOM:
             self.total += self._cost(section, room)
-            course.count(building[room], 1)
+            course.adjust_building_count(building[room], 1)
         self._assignment.put(section, room)
 
     def _commit_if(self, is_better: bool) -> bool:
         """Commit or undo the changes since the last call."""
         if is_better:
-            self.changed.update(section for section, _ in self._undo)
+            self.changed.update(section for section, _ in self._undo_log)
         else:
-            for section, room in self._undo[::-1]:
+            for section, room in self._undo_log[::-1]:
                 self._put(section, room)
-        self._undo.clear()
+        self._undo_log.clear()
         self._assignment.commit()
         return is_better

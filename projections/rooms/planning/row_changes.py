@@ -7,16 +7,21 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
-from projections.rooms.domain.meeting_times import Hours, do_meet
+from projections.rooms.domain.meeting_times import Hours, hours_overlap
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import counting_calendar, resolve_dates
+from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
-from projections.rooms.planning.row_dates import is_event, remaining_meetings, was_rounded, with_new_times
+from projections.rooms.planning.row_dates import (
+    is_short_event,
+    remaining_meetings,
+    was_rounded_to_weeks,
+    with_new_times,
+)
 from projections.rooms.planning.row_pairing import ListRow
 from projections.rooms.planning.term_bookings import TermBooking
-from projections.rooms.policies.best_fit import suited
+from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state.term import Term
 
 SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
@@ -54,28 +59,28 @@ class RowMerger:
     def __init__(
         self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool, is_activated: bool = False
     ) -> None:
-        self._term, self._since, self._is_activated = term, since, is_activated
+        self._term, self._effective_from, self._is_activated = term, since, is_activated
         self._completes_details, self._corrects_rounding = completes_details, corrects_rounding
 
     def is_unchanged(self, row: ListRow, booking: TermBooking) -> bool:
         return not self.changed_fields(row, booking)
 
-    def has_values(self, row: ListRow, booking: TermBooking) -> bool:
+    def booking_matches_row(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether a booking, as it is now, serves a row without a change."""
         current = booking.outcome.fit
         fields = self._differing_fields(row, booking, Origin.of(current))
-        has_needs = set((row.request.fit or ANY).needs) <= set(current.needs) or self._rooms_suit(row, booking)
+        has_needs = set((row.request.fit or ANY).needs) <= set(current.needs) or self._are_rooms_suitable(row, booking)
         return has_needs and all(field == NEEDS or field.startswith(DETAILS) for field in fields)
 
     def may_change(self, row: ListRow, booking: TermBooking) -> bool:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
-        if not is_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
+        if not is_short_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
             return True
-        is_extended = do_meet(row.origin.times.times, booking.origin.times.times)
+        is_extended = hours_overlap(row.origin.times.times, booking.origin.times.times)
         return is_extended or not self.meetings(row.origin.times, booking)
 
     def meetings(self, times: Requirements, booking: TermBooking) -> Times:
-        return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._since)
+        return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._effective_from)
 
     def changed_fields(self, row: ListRow, booking: TermBooking) -> list[str]:
         """Return the fields in which a row differs from its last import."""
@@ -87,7 +92,7 @@ class RowMerger:
         if row.origin.room and booking.origin.room not in ("", row.origin.room):
             fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
-            if not self._corrects_rounding and was_rounded(row.origin.times, booking.origin.times):
+            if not self._corrects_rounding and was_rounded_to_weeks(row.origin.times, booking.origin.times):
                 fields = [field for field in fields if field != DATES]
             if not self._completes_details and all(field.startswith(DETAILS) for field in fields):
                 return []
@@ -103,13 +108,13 @@ class RowMerger:
         room_counts = old.room_counts or booking.request.room_counts
         if new[:4] == old[:4] and request.room_counts == room_counts:
             return fields
-        if new.seats != old.seats and request.states(SEATS):
+        if new.seats != old.seats and request.has_stated_field(SEATS):
             fields.append(SEATS)
         if new.times != old.times:
             fields += self._differing_times(self._row_times(row, old.times), old.times, booking)
-        if request.room_counts != room_counts and request.states(ROOMS):
+        if request.room_counts != room_counts and request.has_stated_field(ROOMS):
             fields.append(ROOMS)
-        if new.needs != old.needs and request.states(NEEDS):
+        if new.needs != old.needs and request.has_stated_field(NEEDS):
             fields.append(NEEDS)
         if new.details != old.details:
             new_details, old_details = dict(new.details), dict(old.details)
@@ -122,7 +127,12 @@ class RowMerger:
     def _row_times(self, row: ListRow, old: Requirements) -> Requirements:
         """Return a row's times. If its list has no column for dates, the old ones still apply."""
         new = row.origin.times
-        if row.request.states(DATES) or new.weeks or is_event(old) or (old.dates and old.hours != new.hours):
+        if (
+            row.request.has_stated_field(DATES)
+            or new.weeks
+            or is_short_event(old)
+            or (old.dates and old.hours != new.hours)
+        ):
             return new
         return old._replace(hours=new.hours)
 
@@ -153,7 +163,7 @@ class RowMerger:
             fields.add(ROOMS)
         if booking.displayed_name != booking.names[0]:
             fields.add(SECTIONS)
-        if booking.is_moved_by_hand and imported.room and imported.room not in self._rooms(booking):
+        if booking.is_moved_by_hand and imported.room and imported.room not in self._current_rooms(booking):
             fields.add(ROOM)
         return fields | {DETAILS + name for name, _ in set(current.details) ^ set(imported.details)}
 
@@ -164,12 +174,12 @@ class RowMerger:
             differing.append(HOURS)
         if row.names[0] != booking.displayed_name:
             differing.append(SECTIONS)
-        if ROOM in fields and row.origin.room and self._rooms(booking) != (row.origin.room,):
+        if ROOM in fields and row.origin.room and self._current_rooms(booking) != (row.origin.room,):
             differing.append(ROOM)
         return [field for field in fields if field in differing or field == FACULTY]
 
-    def _rooms(self, booking: TermBooking) -> tuple[str, ...]:
-        return booking.rooms(self._term, self._since)
+    def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
+        return booking.rooms(self._term, self._effective_from)
 
     def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
         """Return whether no amendment can make a change, which needs a new request instead."""
@@ -179,18 +189,22 @@ class RowMerger:
             return False
         if HOURS in fields or DATES in fields:  # the section might get a room without the new features
             return True
-        return (NEEDS in fields or SEATS in fields) and not self._rooms_suit(row, booking, has_grown=SEATS in fields)
+        return (NEEDS in fields or SEATS in fields) and not self._are_rooms_suitable(
+            row, booking, has_grown=SEATS in fields
+        )
 
     def _merged_needs(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
         """Return the row's features, unless the list has no such column or they were changed by hand."""
-        is_imported = row.request.states(NEEDS) and row.origin.needs == booking.origin.needs
+        is_imported = row.request.has_stated_field(NEEDS) and row.origin.needs == booking.origin.needs
         if NEEDS in fields or (is_imported and NEEDS not in self.corrected_fields(booking)):
             return (row.request.fit or ANY).needs
         return booking.outcome.fit.needs
 
-    def _rooms_suit(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
+    def _are_rooms_suitable(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
         requirements = row.request.fit or ANY
-        suitable = suited(self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs))
+        suitable = rooms_suitable_for(
+            self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs)
+        )
         return all(suitable >> room & 1 for room in booking.outcome.positions)
 
     def merged_times(self, row: ListRow, old: Requirements, fields: Sequence[str]) -> Requirements:
@@ -208,7 +222,7 @@ class RowMerger:
         details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
         times = self.merged_times(row, old.times, fields)
-        is_short_class = is_event(times) and (old.is_beside_classes or not is_event(old.times))
+        is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
         return new._replace(
             times=times,
             seats=new.seats if SEATS in fields else old.seats,
@@ -229,7 +243,7 @@ class RowMerger:
             *booking.request.key,
             seats=row.origin.seats if SEATS in fields else None,
             details=tuple(_row_details(row, fields)) or None,
-            origin=origin.stored(),
+            origin=origin.to_stored(),
         )
         if SECTIONS in fields:
             amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
@@ -241,7 +255,7 @@ class RowMerger:
         is_series = _is_series(times) and _is_series(stated_times(current))
         if is_series and DATES not in fields:
             return amendment._replace(hours=times.hours)
-        amendment = with_new_times(amendment, times, current, self._term.calendar, self._since)
+        amendment = with_new_times(amendment, times, current, self._term.calendar, self._effective_from)
         return amendment._replace(hours=None) if is_series and HOURS not in fields else amendment
 
     def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
@@ -252,7 +266,9 @@ class RowMerger:
         return times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
             needs=self._merged_needs(row, booking, fields),
-            wishes=requirements.wishes if row.request.states("wishes") else requirements.wishes or current.wishes,
+            wishes=requirements.wishes
+            if row.request.has_stated_field("wishes")
+            else requirements.wishes or current.wishes,
             group=requirements.group,
             also=requirements.also,
             details=tuple(sorted(pair for pair in details.items() if pair[1])),
@@ -272,26 +288,28 @@ class RowMerger:
             yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:
             old = stated_times(current)
-            before, after = (self._resolved(times, current) for times in (old, self.merged_times(row, old, fields)))
+            before, after = (
+                self._resolve_times(times, current) for times in (old, self.merged_times(row, old, fields))
+            )
             yield FieldChange(TIMES, before, after, HOURS in conflicts or DATES in conflicts)
         if ROOMS in fields:
             yield FieldChange(ROOMS, booking.request.room_counts, row.request.room_counts, ROOMS in conflicts)
         if NEEDS in fields:
             yield FieldChange(NEEDS, current.needs, requirements.needs, NEEDS in conflicts)
         if ROOM in fields:
-            yield FieldChange(ROOM, self._rooms(booking), (row.origin.room,), ROOM in conflicts)
+            yield FieldChange(ROOM, self._current_rooms(booking), (row.origin.room,), ROOM in conflicts)
         for name, text in _row_details(row, fields):
             yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
 
-    def _resolved(self, times: Requirements, current: Requirements) -> Hours:
+    def _resolve_times(self, times: Requirements, current: Requirements) -> Hours:
         with suppress(InvalidDates):
-            return resolve_dates(times, counting_calendar(current, self._term.calendar)).times
+            return resolve_dates(times, week_numbering_calendar(current, self._term.calendar)).times
         return times.times
 
 
 def _is_series(times: Requirements) -> bool:
     """Return whether hours and dates can change independently of each other."""
-    return not (times.dates or is_event(times))
+    return not (times.dates or is_short_event(times))
 
 
 def _row_details(row: ListRow, fields: Sequence[str]) -> Iterator[tuple[str, str]]:

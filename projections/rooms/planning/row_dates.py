@@ -10,23 +10,25 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import NEVER, Times
-from projections.rooms.domain.requested_dates import counting_calendar, has_met, resolve_dates
+from projections.rooms.domain.requested_dates import has_past_meeting, resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, requested_times
 
 
-def is_event(requirements: Requirements) -> bool:
+def is_short_event(requirements: Requirements) -> bool:
     """Return whether a request is for an exam or another short event, rather than for a section's classes."""
     return 0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
 
 
 def remaining_meetings(times: Requirements, current: Requirements, calendar: TermCalendar | None, since: str) -> Times:
     """Return the meetings from `since` on that `stated_times` would mean for the request that now has `current`."""
-    meetings = _meetings(_storable(times, current, calendar), counting_calendar(current, calendar))
+    meetings = _meeting_times(
+        _without_unusable_dates(times, current, calendar), week_numbering_calendar(current, calendar)
+    )
     return meetings & date_scope(calendar, since).times
 
 
-def was_rounded(row: Requirements, current: Requirements) -> bool:
+def was_rounded_to_weeks(row: Requirements, current: Requirements) -> bool:
     """Return whether a request has a row's hours and weeks but no dates, as earlier releases imported it."""
     has_dates = current.first or current.last or current.dates or (current.skips_breaks and current.weeks)
     return not has_dates and (row.hours, row.weeks) == (current.hours, current.weeks)
@@ -36,7 +38,7 @@ def with_new_times(
     amendment: Amendment, row: Requirements, current: Requirements, calendar: TermCalendar | None, since: str
 ) -> Amendment:
     """Make an amendment give a request the times of a row. It has only the newer fields that it needs."""
-    row = _storable(row, current, calendar)
+    row = _without_unusable_dates(row, current, calendar)
     if row.dates:
         first = date_scope(calendar, since).for_request(current, calendar).first
         dates = tuple(meeting for meeting in row.dates if meeting[0] >= str(first or ""))
@@ -58,26 +60,26 @@ def without_past(row: Requirements, calendar: TermCalendar | None, since: str) -
     today = date_scope(calendar, since).first
     if today is None or calendar is None or not (row.weeks or row.first):
         return row
-    if not has_met(row.times, calendar, today) or not _meets_from(row, calendar, today):
+    if not has_past_meeting(row.times, calendar, today) or not _has_meeting_from(row, calendar, today):
         return row
     if row.dates:
         return row._replace(dates=tuple(meeting for meeting in row.dates if meeting[0] >= since))
     return row._replace(first=max(row.first, since))
 
 
-def _storable(row: Requirements, current: Requirements, calendar: TermCalendar | None) -> Requirements:
+def _without_unusable_dates(row: Requirements, current: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Leave out a row's dates if neither the term nor its request has a first day from which to count them."""
-    if calendar is None and not current.term_start and row.is_extended:
+    if calendar is None and not current.term_start and row.has_extended_fields:
         return row._replace(first="", last="", dates=(), schedule=())
     return row
 
 
-def _meets_from(row: Requirements, calendar: TermCalendar, day: date) -> bool:
-    return _meetings(stated_times(row), calendar).overlaps(calendar.days(day))
+def _has_meeting_from(row: Requirements, calendar: TermCalendar, day: date) -> bool:
+    return _meeting_times(stated_times(row), calendar).overlaps(calendar.days(day))
 
 
 @lru_cache(maxsize=4_096)
-def _meetings(times: Requirements, calendar: TermCalendar | None) -> Times:
+def _meeting_times(times: Requirements, calendar: TermCalendar | None) -> Times:
     try:
         return requested_times(calendar, resolve_dates(times, calendar).times)
     except InvalidDates:

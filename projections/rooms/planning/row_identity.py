@@ -9,7 +9,7 @@ from difflib import SequenceMatcher
 from typing import Final, Protocol
 
 from projections.rooms.domain.meeting_times import ALL_WEEKS
-from projections.rooms.domain.name_matching import course_key, spelling
+from projections.rooms.domain.name_matching import course_key, normalize_name
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -71,7 +71,7 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
 
 
 def _is_typo(name: str, other: str) -> bool:
-    name, other = spelling(name), spelling(other)
+    name, other = normalize_name(name), normalize_name(other)
     has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
     return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
 

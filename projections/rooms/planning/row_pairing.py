@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Final, TypeAlias
 
-from projections.rooms.domain.meeting_times import do_meet, meetings
+from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.domain.name_matching import course_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import RowIds, is_renamed, is_resized
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -42,7 +42,7 @@ class ListRow:
     misread_as: TermBooking | None = None
 
     @property
-    def is_open(self) -> bool:
+    def is_unpaired(self) -> bool:
         return self.booking is None and not self.former and not self.candidates
 
 
@@ -52,7 +52,7 @@ _Item: TypeAlias = ListRow | TermBooking
 
 def section_key(item: _Item) -> Hashable:
     """Return what a change to a row cannot alter: its section, and whether it is a series or an event."""
-    return item.request.faculty_id, item.names, is_event(item.origin.times)
+    return item.request.faculty_id, item.names, is_short_event(item.origin.times)
 
 
 def room_kind(item: _Item) -> Hashable:
@@ -72,21 +72,21 @@ class RowPairing:
         has_values: _Test, may_change: _Test,
     ) -> None:  # fmt: skip
         self._rows, self._bookings, self._list_name = rows, bookings, list_name
-        self._is_unchanged, self._has_values, self._may_change = is_unchanged, has_values, may_change
+        self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
         self.faculty_ids = {row.request.faculty_id for row in rows}
         self.paired: set[TermBooking] = set()
 
     def run(self) -> None:
-        all_rows, own = self._rows, [booking for booking in self._bookings if self.is_own(booking)]
+        all_rows, own = self._rows, [booking for booking in self._bookings if self.is_from_this_list(booking)]
         active = [booking for booking in own if booking.is_active]
         # The latest request explains why a row has no room.
         ended = [booking for booking in reversed(own) if not booking.is_active]
-        others = [booking for booking in self._bookings if booking.is_active and not self.is_own(booking)]
+        others = [booking for booking in self._bookings if booking.is_active and not self.is_from_this_list(booking)]
         self._pair_equal(active, lambda item: item.request.key, self._is_unchanged)
         self._pair_equal(active, _weekly_key, self._is_unchanged)
-        self._pair_equal([*active, *others], _name_key, self._has_values)
+        self._pair_equal([*active, *others], _name_key, self._booking_matches_row)
         self._pair_equal([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
-        ids = RowIds(all_rows, active) if self._open_rows() else RowIds((), ())
+        ids = RowIds(all_rows, active) if self._unpaired_rows() else RowIds((), ())
         for bookings in (active, ended):
             if bookings is ended:
                 self._pair_equal(ended, _weekly_key, self._is_unchanged)
@@ -111,22 +111,24 @@ class RowPairing:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
 
         def key(item: _Item) -> Hashable:
-            is_candidate = is_event(item.origin.times) == isinstance(item, ListRow)
+            is_candidate = is_short_event(item.origin.times) == isinstance(item, ListRow)
             return (_weekly_key(item), item.origin.seats) if is_candidate else None
 
-        older_imports = (booking for booking in self._bookings if self.is_own(booking) and not booking.has_origin)
+        older_imports = (
+            booking for booking in self._bookings if self.is_from_this_list(booking) and not booking.has_origin
+        )
         self._pair_unique([booking for booking in older_imports if booking.is_active], key)
 
-    def is_own(self, booking: TermBooking) -> bool:
+    def is_from_this_list(self, booking: TermBooking) -> bool:
         """Return whether this list made a booking, and may therefore change it."""
         return booking.is_imported and booking.origin.list_name == self._list_name
 
-    def _open_rows(self) -> list[ListRow]:
-        self._rows = [row for row in self._rows if row.is_open]
+    def _unpaired_rows(self) -> list[ListRow]:
+        self._rows = [row for row in self._rows if row.is_unpaired]
         return self._rows
 
-    def _unpaired(self, bookings: Iterable[TermBooking]) -> list[TermBooking]:
-        return [booking for booking in bookings if booking not in self.paired] if self._open_rows() else []
+    def _unpaired_bookings(self, bookings: Iterable[TermBooking]) -> list[TermBooking]:
+        return [booking for booking in bookings if booking not in self.paired] if self._unpaired_rows() else []
 
     def _pair(self, row: ListRow, booking: TermBooking) -> None:
         row.booking = booking
@@ -134,7 +136,7 @@ class RowPairing:
 
     def _pair_equal(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
         groups = defaultdict[Hashable, list[TermBooking]](list)
-        for booking in self._unpaired(bookings):
+        for booking in self._unpaired_bookings(bookings):
             groups[key(booking)].append(booking)
         for row in self._rows if groups else ():
             candidates = groups.get(key(row), [])
@@ -143,12 +145,12 @@ class RowPairing:
                     self._pair(row, candidates.pop(position))
                     break
 
-    def _groups(
+    def _group_by_key(
         self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]
     ) -> Iterable[tuple[list[ListRow], list[TermBooking]]]:
         """Return the open rows and unpaired bookings that share a key, unless it is None."""
         groups = defaultdict[Hashable, tuple[list[ListRow], list[TermBooking]]](lambda: ([], []))
-        for booking in self._unpaired(bookings):
+        for booking in self._unpaired_bookings(bookings):
             groups[key(booking)][1].append(booking)
         groups.pop(None, None)
         for row in self._rows if groups else ():
@@ -157,17 +159,19 @@ class RowPairing:
         return [group for group in groups.values() if group[0]]
 
     def _pair_unique(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]) -> None:
-        for rows, candidates in self._groups(bookings, key):
+        for rows, candidates in self._group_by_key(bookings, key):
             (row, *other_rows), (booking, *other_bookings) = rows, candidates
             # A section does not meet in a classroom and in a lab at once, so there the kind of room has changed.
             has_same_times = row.origin.times == booking.origin.times
-            is_same_kind = has_same_times or room_kind(row) == room_kind(booking) or not row.request.states("rooms")
+            is_same_kind = (
+                has_same_times or room_kind(row) == room_kind(booking) or not row.request.has_stated_field("rooms")
+            )
             if not other_rows and not other_bookings and is_same_kind and self._may_change(row, booking):
                 self._pair(row, booking)
 
     def _pair_remaining(self, bookings: Iterable[TermBooking]) -> None:
         """Pair a section's only open row with its only unpaired booking. Several of either are ambiguous."""
-        for rows, group in self._groups(bookings, lambda item: (section_key(item), room_kind(item))):
+        for rows, group in self._group_by_key(bookings, lambda item: (section_key(item), room_kind(item))):
             candidates = [booking for booking in group if any(self._may_change(row, booking) for row in rows)]
             if len(rows) == len(candidates) == 1:
                 self._pair(rows[0], candidates[0])
@@ -178,7 +182,7 @@ class RowPairing:
 
     def _pair_matching(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
         """Pair a row with a booking that has its key if they pass the test, and neither passes it with another."""
-        for rows, candidates in self._groups(bookings, key):
+        for rows, candidates in self._group_by_key(bookings, key):
             pairs = [
                 (row, booking)
                 for row, booking in product(rows, candidates if len(candidates) <= _CANDIDATES_MAX else ())
@@ -195,7 +199,7 @@ class RowPairing:
     def _pair_by_id(self, bookings: Sequence[TermBooking], ids: RowIds, *, includes_row_numbers: bool) -> None:
         """Pair rows that have a booking's id, but another name or a very different length."""
 
-        def test(row: ListRow, booking: TermBooking) -> bool:
+        def is_match(row: ListRow, booking: TermBooking) -> bool:
             if not _may_be_same_activity(row, booking):
                 return False
             if row.names == booking.names:
@@ -203,14 +207,16 @@ class RowPairing:
             is_stable = ids.is_stable(row.origin.row_id)
             return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
 
-        self._pair_matching(bookings, _row_id_key, test)
+        self._pair_matching(bookings, _row_id_key, is_match)
         # The rows of a section that meets in several rooms share its id.
-        self._pair_matching(bookings, lambda item: _row_id_key(item) and (_row_id_key(item), item.origin.times), test)
+        self._pair_matching(
+            bookings, lambda item: _row_id_key(item) and (_row_id_key(item), item.origin.times), is_match
+        )
 
     def _mark_reused_ids(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Leave it to a person if a row shares nothing with a booking but a stable id."""
         listed = [booking for booking in bookings if booking.request.faculty_id in self.faculty_ids]
-        for rows, candidates in self._groups(listed, ids.stable_id):
+        for rows, candidates in self._group_by_key(listed, ids.stable_id):
             if len(rows) == len(candidates) == 1:
                 row, booking = rows[0], candidates[0]
                 is_comparable = _may_be_same_activity(row, booking) and room_kind(row) == room_kind(booking)
@@ -221,7 +227,7 @@ class RowPairing:
     def _pair_by_other_names(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Pair rows with a booking's displayed or first name, or with its course code, section and times."""
 
-        def test(row: ListRow, booking: TermBooking) -> bool:
+        def is_match(row: ListRow, booking: TermBooking) -> bool:
             return row.names != booking.names and _is_same_activity(row, booking) and not ids.differ(row, booking)
 
         def displayed_name_key(item: _Item) -> Hashable:
@@ -231,9 +237,9 @@ class RowPairing:
             request = item.request
             return request.faculty_id, course_key(request.program), (request.fit or ANY).group, item.origin.times
 
-        self._pair_matching(bookings, displayed_name_key, test)
-        self._pair_matching(bookings, lambda item: (item.request.faculty_id, item.request.names[0]), test)
-        self._pair_matching([booking for booking in bookings if booking.has_origin], code_key, test)
+        self._pair_matching(bookings, displayed_name_key, is_match)
+        self._pair_matching(bookings, lambda item: (item.request.faculty_id, item.request.names[0]), is_match)
+        self._pair_matching([booking for booking in bookings if booking.has_origin], code_key, is_match)
 
     def _pair_across_faculties(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Pair the rows that have passed to another faculty."""
@@ -259,7 +265,7 @@ class RowPairing:
 
     def _pair_cross_listed(self, bookings: Sequence[TermBooking]) -> None:
         """Pair the rows that name some of a booking's sections, or more sections than it has."""
-        unpaired = self._unpaired(bookings)
+        unpaired = self._unpaired_bookings(bookings)
         rows_by_name = defaultdict[str, list[ListRow]](list)
         for row in self._rows:
             for name in row.names:
@@ -270,10 +276,10 @@ class RowPairing:
             for seq in booking.origin.replaces:
                 successors[seq].update(booking.names)
         for booking in unpaired:
-            if rows := self._rows_of_class(booking, rows_by_name, single_keys):
-                self._pair_class(booking, rows, successors[booking.outcome.seq])
+            if rows := self._cross_listed_rows(booking, rows_by_name, single_keys):
+                self._pair_cross_listed_rows(booking, rows, successors[booking.outcome.seq])
 
-    def _rows_of_class(
+    def _cross_listed_rows(
         self, booking: TermBooking, rows_by_name: dict[str, list[ListRow]], single_keys: Collection[Hashable]
     ) -> list[ListRow]:
         """Return, for each of a booking's names, its row at the booking's hours, or else its only row."""
@@ -286,7 +292,7 @@ class RowPairing:
                 and row.booking is None
                 and _is_same_activity(row, booking)
                 and (len(row.names) > 1 or booking.belongs_to(name, row.request.faculty_id))
-                and (room_kind(row) == room_kind(booking) or not row.request.states("rooms"))
+                and (room_kind(row) == room_kind(booking) or not row.request.has_stated_field("rooms"))
             ]
             if same_hours := [row for row in rows if row.origin.times.hours == booking.origin.times.hours]:
                 found[same_hours[0]] = None
@@ -294,11 +300,11 @@ class RowPairing:
                 found[rows[0]] = None
         return list(found)
 
-    def _pair_class(self, booking: TermBooking, rows: list[ListRow], replaced_names: set[str]) -> None:
+    def _pair_cross_listed_rows(self, booking: TermBooking, rows: list[ListRow], replaced_names: set[str]) -> None:
         """Decide whether rows are still one class. `replaced_names` are sections that already have a new request."""
         names = {name for row in rows for name in row.names}
         is_together = all(row.origin.times == rows[0].origin.times and not row.former for row in rows)
-        is_separated = replaced_names or (len(rows) > 1 and rows[0].request.states("cross_listing"))
+        is_separated = replaced_names or (len(rows) > 1 and rows[0].request.has_stated_field("cross_listing"))
         if names <= set(booking.names) and is_together and not is_separated:
             for row in rows:
                 row.classmates = rows
@@ -316,13 +322,13 @@ class RowPairing:
         Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A request
         counts if open rows cover each of its meetings.
         """
-        unpaired = self._unpaired(booking for booking in bookings if not booking.has_origin)
+        unpaired = self._unpaired_bookings(booking for booking in bookings if not booking.has_origin)
         if not unpaired:
             return
         successors = _Successors(self._rows, {booking.request.course for booking in self.paired})
         covered, misread = set[tuple[ListRow, Hashable]](), []
         for booking in sorted(unpaired, key=lambda booking: -booking.origin.seats):
-            by_meeting = successors.of(booking)
+            by_meeting = successors.candidate_rows(booking)
             if not all(by_meeting.values()):
                 continue
             if booking.request.course not in successors.listed_courses:
@@ -335,7 +341,7 @@ class RowPairing:
                 covered.update(chosen)
                 self._replace(dict.fromkeys(row for row, _ in chosen), booking)
         for row, booking in misread:
-            if row.is_open and (row.misread_as is None or row.misread_as.is_active):
+            if row.is_unpaired and (row.misread_as is None or row.misread_as.is_active):
                 row.misread_as = booking
 
 
@@ -350,7 +356,7 @@ class _Successors:
                 for word in set(row.request.program.split()):
                     self._rows[row.request.faculty_id, (row.request.fit or ANY).group, word, meeting].append(row)
 
-    def of(self, booking: TermBooking) -> dict[Hashable, list[ListRow]]:
+    def candidate_rows(self, booking: TermBooking) -> dict[Hashable, list[ListRow]]:
         """Return the possible rows for each of a request's meetings."""
         key = booking.request.faculty_id, booking.outcome.fit.group, *booking.request.program.split()[:1]
         return {
@@ -364,7 +370,7 @@ class _Successors:
         has_name = row.request.program == program if booking.request.course in self.listed_courses else has_words
         # A row's enrollment may now be the larger of two columns.
         has_size = row.origin.seats >= booking.origin.seats and room_kind(row) == room_kind(booking)
-        overlaps = _is_same_activity(row, booking) and do_meet(booking.outcome.hours, row.origin.times.times)
+        overlaps = _is_same_activity(row, booking) and hours_overlap(booking.outcome.hours, row.origin.times.times)
         return has_name and has_size and overlaps
 
 
@@ -378,7 +384,7 @@ def _may_be_same_activity(row: ListRow, booking: TermBooking) -> bool:
 
 
 def _is_same_activity(row: ListRow, booking: TermBooking) -> bool:
-    return is_event(row.origin.times) == is_event(booking.origin.times)
+    return is_short_event(row.origin.times) == is_short_event(booking.origin.times)
 
 
 def _name_key(item: _Item) -> Hashable:

@@ -20,7 +20,7 @@ _Name: TypeAlias = tuple[int, str, str]
 """A faculty id, a program and a section."""
 
 
-def _key(faculty_id: int, program: str, group: str) -> _Name:
+def _spelling_key(faculty_id: int, program: str, group: str) -> _Name:
     """Return a key that ignores zeros in a program's name, and also case and accents in a section's."""
     return faculty_id, without_optional_zeros(program), name_key(group)
 
@@ -33,17 +33,17 @@ def with_known_spellings(
     Spellings that both occur in the file, or both have rooms, denote different sections and are left alone.
     """
     booked_requests = [booking.request for booking in bookings if booking.is_active]
-    listed_names, booked_names = set(map(_name, requests)), set(map(_name, booked_requests))
+    listed_names, booked_names = set(map(_section_identity, requests)), set(map(_section_identity, booked_requests))
     if not (listed_names - booked_names and booked_names - listed_names):
         return requests
     listed, booked = defaultdict[_Name, list[_Name]](list), defaultdict[_Name, list[_Name]](list)
     for names, spellings in ((listed_names, listed), (booked_names, booked)):
         for name in names:
-            spellings[_key(*name)].append(name)
+            spellings[_spelling_key(*name)].append(name)
     known = {names[0]: booked[key][0] for key, names in listed.items() if len(names) == len(booked[key]) == 1}
     ids, respelled, booked_keys = TransactionIds(term), [], {request.key for request in booked_requests}
     for request in requests:
-        name = _name(request)
+        name = _section_identity(request)
         if known.get(name, name) != name and request.key not in booked_keys:
             _, program, group = known[name]
             requirements = request.fit and request.fit._replace(group=group)
@@ -53,5 +53,5 @@ def with_known_spellings(
     return respelled
 
 
-def _name(request: ImportedRequest) -> _Name:
+def _section_identity(request: ImportedRequest) -> _Name:
     return request.faculty_id, request.program, (request.fit or ANY).group

@@ -7,8 +7,8 @@ from functools import cache, reduce
 from operator import and_
 
 from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.meeting_times import Hours, in_weeks, spans_of
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.meeting_times import Hours, restrict_to_weeks, spans_of
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 from projections.rooms.planning.lower_bound import HallSet, hall_sets
@@ -42,7 +42,7 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
     members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
     member_requirements = [problem.sections[member].fit for member in members]
     common_needs = set.intersection(
-        *({spelling(need) for need in requirements.needs} for requirements in member_requirements)
+        *({normalize_name(need) for need in requirements.needs} for requirements in member_requirements)
     )
     new_sections = [member for member in members if member not in problem.homes]
     return FullSlot(
@@ -51,7 +51,7 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
         sections=new_sections,
         allocated=len(members) - len(new_sections),
         seats=min(requirements.seats for requirements in member_requirements),
-        needs=[need for need in member_requirements[0].needs if spelling(need) in common_needs],
+        needs=[need for need in member_requirements[0].needs if normalize_name(need) in common_needs],
     )
 
 
@@ -69,4 +69,4 @@ def _common_period(member_requirements: Sequence[Requirements], moment: int, cal
         requirements.weeks or requirements.first or requirements.last for requirements in member_requirements
     )
     period = max(start for start, _ in overlapping_meetings), min(end for _, end in overlapping_meetings)
-    return in_weeks(period, common_weeks if is_limited else 0)
+    return restrict_to_weeks(period, common_weeks if is_limited else 0)

@@ -11,17 +11,17 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
-from projections.rooms.domain.term_calendar import occupied
+from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.planning.import_ids import TransactionIds, next_id
+from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
-"""The result of `WriteModel.finished_in`, which is too slow to repeat for a large term."""
+"""The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
 
 @added_fields("moved", "undone")
@@ -105,12 +105,14 @@ class TermBooking:
             return ()
         positions = self.outcome.positions
         if split := term.split.get((self.request.faculty_id, request_id_of(self.request.transaction_id))):
-            remaining = occupied(term.calendar, date_scope(term.calendar, since).times, is_weekly(self.outcome.hours))
+            remaining = times_within_term(
+                term.calendar, date_scope(term.calendar, since).times, is_weekly(self.outcome.hours)
+            )
             past_rooms = {room for room, times, _ in split.placements if not times.overlaps(remaining)}
             positions = tuple(room for room in positions if room not in past_rooms) or positions
         return term.catalog.names(positions)
 
-    def superseded(self, term: Term, since: str) -> SupersededAllocation:
+    def as_superseded(self, term: Term, since: str) -> SupersededAllocation:
         faculty_id, transaction_id = self.request.key
         rooms = self.rooms(term, since)
         return SupersededAllocation(transaction_id, faculty_id, self.outcome.hours, rooms, self.outcome.fit.seats)
@@ -140,7 +142,7 @@ def _build_bookings(
     bookings, recognizer = [], _OlderImports(state, term, rows)
     amended = history.amended or {}
     for key, outcome in outcomes:
-        original = state.requested(key, outcome)
+        original = state.original_requirements(key, outcome)
         request = ImportedRequest(
             0, transaction_id_of(key[1]), key[0], state.programs[key[0], outcome.program_id],
             outcome.asked_classrooms, outcome.asked_labs, original if any(original) else None,
@@ -149,7 +151,7 @@ def _build_bookings(
             names = (origin.name, *original.also) if origin.name else request.names
             bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))
             bookings[-1].is_moved_by_hand = outcome.seq in history.moved
-        elif outcome.seq in amended or recognizer.made(request):
+        elif outcome.seq in amended or recognizer.is_imported(request):
             origin = Origin.of(outcome.fit if history.amended is None else amended.get(outcome.seq, original))
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))
         elif outcome.fit.hours and outcome.ending == CONFIRMED:
@@ -173,37 +175,37 @@ class _OlderImports:
 
     def __init__(self, state: WriteModel, term: Term, rows: Sequence[ImportedRequest]) -> None:
         self._state, self._term, self._rows = state, term, rows
-        self._keys = {row.key for row in rows}
-        self._wishes = defaultdict[tuple[int, str], set[tuple[str, ...]]](set)
-        self._tried: set[tuple[object, ...]] = set()
+        self._imported_keys = {row.key for row in rows}
+        self._preferences_by_course = defaultdict[tuple[int, str], set[tuple[str, ...]]](set)
+        self._tried_contents: set[tuple[object, ...]] = set()
 
-    def made(self, request: ImportedRequest) -> bool:
-        if request.key in self._keys:
+    def is_imported(self, request: ImportedRequest) -> bool:
+        if request.key in self._imported_keys:
             return True
         if request.transaction_id[14:15] != "5":  # the version of a derived UUID
             return False
-        if not self._wishes:
+        if not self._preferences_by_course:
             for row in self._rows:
-                self._keys.update(used_keys(self._state, row.faculty_id, row.transaction_id))
-                self._wishes[row.course].add((row.fit or ANY).wishes)
-        if request.key not in self._keys:
+                self._imported_keys.update(used_keys(self._state, row.faculty_id, row.transaction_id))
+                self._preferences_by_course[row.course].add((row.fit or ANY).wishes)
+        if request.key not in self._imported_keys:
             # An id covers the row's preferences, of which the request has only those that exist.
-            for wishes in {(), (request.fit or ANY).wishes, *self._wishes.get(request.course, ())}:
+            for wishes in {(), (request.fit or ANY).wishes, *self._preferences_by_course.get(request.course, ())}:
                 self._add_keys(request._replace(fit=request.fit and request.fit._replace(wishes=wishes)))
-        return request.key in self._keys
+        return request.key in self._imported_keys
 
     def _add_keys(self, row: ImportedRequest) -> None:
         """Add the ids under which a row, and any rows that are equal to it, were sent."""
         content = row.faculty_id, row.program, row.classrooms, row.labs, row.fit
-        if content not in self._tried:
-            self._tried.add(content)
+        if content not in self._tried_contents:
+            self._tried_contents.add(content)
             ids = TransactionIds(self._term.name)
             while keys := list(used_keys(self._state, row.faculty_id, ids.id_of(content))):
-                self._keys.update(keys)
+                self._imported_keys.update(keys)
 
 
 def used_keys(state: WriteModel, faculty_id: int, transaction_id: str) -> Iterator[tuple[int, str]]:
     """Yield the keys of the finished requests that a row with this id has made."""
-    while state.finished(faculty_id, request_id_of(transaction_id)) is not None:
+    while state.find_outcome(faculty_id, request_id_of(transaction_id)) is not None:
         yield faculty_id, transaction_id
-        transaction_id = next_id(transaction_id)
+        transaction_id = derive_next_id(transaction_id)

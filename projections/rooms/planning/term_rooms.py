@@ -12,12 +12,18 @@ from projections.rooms.decisions.corrections import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import seats_during, within
+from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.plan_types import Section
-from projections.rooms.policies.best_fit import available, best_fit, index_of, preference_levels, suited
+from projections.rooms.policies.best_fit import (
+    available_rooms,
+    best_fit,
+    catalog_index,
+    preference_levels,
+    rooms_suitable_for,
+)
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
@@ -38,15 +44,15 @@ class MovableAllocation(NamedTuple):
     placed_at: Times | None = None
 
 
-def allocations_of(state: WriteModel, term: Term, since: str = "") -> Sequence[MovableAllocation]:
+def movable_allocations(state: WriteModel, term: Term, since: str = "") -> Sequence[MovableAllocation]:
     """Return the term's confirmed allocations that have one room for all their meetings from `since` on.
 
     In a running term, each is limited to those meetings, because a move leaves the earlier ones where they are.
     """
     allocations, scope = [], date_scope(term.calendar, since)
-    for key, outcome in state.confirmed(term):
+    for key, outcome in state.confirmed_outcomes(term):
         if scope.is_default:
-            allocation = _from_today(term, key, outcome, scope.times)
+            allocation = _allocation_from_today(term, key, outcome, scope.times)
         elif outcome.hours and len(outcome.positions) == 1 and key not in term.split:
             section = Section(key[0], outcome.program_id, outcome.fit, is_lab=not outcome.rooms.classrooms)
             allocation = MovableAllocation(section, transaction_id_of(key[1]), outcome.positions[0])
@@ -57,8 +63,10 @@ def allocations_of(state: WriteModel, term: Term, since: str = "") -> Sequence[M
     return allocations
 
 
-def _from_today(term: Term, key: TransactionKey, outcome: TransactionOutcome, days: Times) -> MovableAllocation | None:
-    spans = within(spans_of(outcome.hours), days)
+def _allocation_from_today(
+    term: Term, key: TransactionKey, outcome: TransactionOutcome, days: Times
+) -> MovableAllocation | None:
+    spans = spans_overlapping(spans_of(outcome.hours), days)
     if not outcome.fit.hours or not spans:
         return None
     requirements = outcome.fit._replace(schedule=spans, skips_breaks=is_weekly(outcome.hours))
@@ -83,9 +91,9 @@ class TermRooms:
 
     def __init__(self, term: Term, vacated: Iterable[MovableAllocation] = ()) -> None:
         self.catalog, self.calendar = term.catalog, term.calendar
-        self._index = index_of(term.catalog)
+        self._catalog_index = catalog_index(term.catalog)
         self._occupancy = FreeRooms(term)
-        self._free_at: dict[Hours, int] = {}
+        self._free_rooms_cache: dict[Hours, int] = {}
         for allocation in vacated:
             self._vacate(allocation)
 
@@ -93,24 +101,24 @@ class TermRooms:
         section, rooms = allocation.section, self.catalog.bits[allocation.room]
         hours = allocation.all_meetings or section.fit.times
         if allocation.placed_at is None:
-            self._occupancy.leave((section.faculty_id, allocation.transaction_id), rooms, hours)
+            self._occupancy.vacate_rooms((section.faculty_id, allocation.transaction_id), rooms, hours)
         else:
-            self._occupancy.leave_during(rooms, allocation.placed_at, hours)
+            self._occupancy.vacate_during(rooms, allocation.placed_at, hours)
         if past_times := (allocation.placed_at or Times.of(hours)) - Times.of(section.fit.times):
             self._occupancy.take_during(rooms, past_times, hours)
 
-    def suitable(self, section: Section) -> int:
+    def suitable_rooms(self, section: Section) -> int:
         """Return the rooms that the server would give to the section if they were free."""
-        return suited(self.catalog, section.fit) & self._allowed_rooms(section)
+        return rooms_suitable_for(self.catalog, section.fit) & self._allowed_rooms(section)
 
-    def available(self, section: Section) -> int:
+    def available_rooms(self, section: Section) -> int:
         """Return the suitable rooms that are free for all meetings of the section."""
-        return available(self.catalog, self._free_rooms(section), section.fit) & self._allowed_rooms(section)
+        return available_rooms(self.catalog, self._free_rooms(section), section.fit) & self._allowed_rooms(section)
 
-    def ranked(self, section: Section, rooms: int) -> Sequence[int]:
+    def rank_rooms(self, section: Section, rooms: int) -> Sequence[int]:
         """Split `rooms` into groups, best first, as `best_fit` ranks them. Groups may be empty."""
-        kinds = (rooms & self._index.labs, rooms & ~self._index.labs) if section.is_lab else (rooms,)
-        return [level for kind in kinds for level in preference_levels(self._index, kind, section.fit.wishes)]
+        kinds = (rooms & self._catalog_index.labs, rooms & ~self._catalog_index.labs) if section.is_lab else (rooms,)
+        return [level for kind in kinds for level in preference_levels(self._catalog_index, kind, section.fit.wishes)]
 
     def best_fit(self, section: Section) -> int | None:
         """Return the room that the server would choose for the section without a plan, or None for a denial."""
@@ -121,13 +129,13 @@ class TermRooms:
     def take(self, section: Section, room: int) -> None:
         """Occupy a free room during the section's meetings."""
         self._occupancy.take(self.catalog.bits[room], section.fit.times)
-        self._free_at.clear()
+        self._free_rooms_cache.clear()
 
     def _free_rooms(self, section: Section) -> int:
         times = section.fit.times
-        if times not in self._free_at:
-            self._free_at[times] = self._occupancy.free_at(times)
-        return self._free_at[times] & self.catalog.open_to(section.faculty_id)
+        if times not in self._free_rooms_cache:
+            self._free_rooms_cache[times] = self._occupancy.free_at(times)
+        return self._free_rooms_cache[times] & self.catalog.rooms_open_to(section.faculty_id)
 
     def _allowed_rooms(self, section: Section) -> int:
-        return self.catalog.open_to(section.faculty_id) & (-1 if section.is_lab else ~self._index.labs)
+        return self.catalog.rooms_open_to(section.faculty_id) & (-1 if section.is_lab else ~self._catalog_index.labs)

@@ -31,7 +31,7 @@ def time_slots(all_times: Collection[Hours], calendar: TermCalendar | None = Non
             by_day[start // SLOTS_A_DAY].append((hours, start, end, weeks))
     times: list[int] = []
     for _, spans in sorted(by_day.items()):
-        for week_class in _week_classes({weeks for *_, weeks in spans}):
+        for week_class in _overlapping_week_groups({weeks for *_, weeks in spans}):
             class_spans = [(hours, start, end) for hours, start, end, weeks in spans if weeks in week_class]
             starts = sorted({start for _, start, _ in class_spans})
             peaks = sorted({starts[bisect_left(starts, end) - 1] for _, _, end in class_spans})
@@ -43,7 +43,7 @@ def time_slots(all_times: Collection[Hours], calendar: TermCalendar | None = Non
     return TimeSlots(slots_by_hours, times)
 
 
-def _week_classes(week_sets: Collection[Weeks]) -> Sequence[frozenset[Weeks]]:
+def _overlapping_week_groups(week_sets: Collection[Weeks]) -> Sequence[frozenset[Weeks]]:
     """Return the largest combinations of `week_sets` that have a week in common."""
     single_weeks = sorted({week for weeks in week_sets for week in each_week(weeks)})
     classes = dict.fromkeys(frozenset(weeks for weeks in week_sets if weeks & week) for week in single_weeks)

@@ -36,7 +36,9 @@ class Policy(NamedTuple):
     choose: Choose
 
 
-def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool) -> RoomSelection | None:
+def choose_with_mobile_labs(
+    catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool
+) -> RoomSelection | None:
     """Choose rooms, substituting free classrooms for missing labs; these become mobile labs (requirement A7).
 
     - If there are too few rooms, return None. With `partial`, return the available rooms, classrooms first.
@@ -93,7 +95,7 @@ WHOLE_THEN_MOBILE: Final = "whole-then-mobile/1"
 
 POLICIES: Final[dict[str, Policy]] = {
     policy.name: policy
-    for policy in (Policy(1, WHOLE_THEN_MOBILE, whole_then_mobile),)
+    for policy in (Policy(1, WHOLE_THEN_MOBILE, choose_with_mobile_labs),)
 }  # fmt: skip
 
 BEST_FIT: Final = "best-fit/1"
@@ -107,7 +109,7 @@ POLICY_NAMES: Final[dict[int, str]] = {
 }  # fmt: skip
 
 
-def corrected(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
+def apply_room_moves(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:
     """Apply a correction's moves to the rooms of an allocation.
 
     A classroom that replaces a lab is listed under `mobile` (classrooms used as labs).

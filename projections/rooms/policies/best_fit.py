@@ -1,6 +1,6 @@
 """The policy for requests with requirements such as capacity, features or meeting times (`requirements.Requirements`).
 
-Labels are compared in normalized form (`name_matching.spelling`). A room's building and its id also count as labels.
+Labels are compared in normalized form (`name_matching.normalize_name`). A room's building and its id also count as labels.
 Sets of rooms are bitmasks with one bit per catalog position.
 """
 
@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, Catalog, positions_in
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.policies.base import BEST_FIT, Policy, RoomSelection
 
@@ -46,12 +46,12 @@ class CatalogIndex(NamedTuple):
 
 
 @lru_cache(maxsize=16)
-def index_of(catalog: Catalog) -> CatalogIndex:
+def catalog_index(catalog: Catalog) -> CatalogIndex:
     """Return the search index of a catalog. It is built on first use, because most terms never need one."""
     rooms = {position: room for position, room in enumerate(catalog.rooms) if position not in catalog.missing}
     labelled: defaultdict[str, int] = defaultdict(int)
     for position, room in rooms.items():
-        for label in {spelling(label) for label in (room.id, room.building, *room.labels)}:
+        for label in {normalize_name(label) for label in (room.id, room.building, *room.labels)}:
             labelled[label] |= 1 << position
     buildings: list[list[int]] = [[] for _ in catalog.buildings]
     for position in rooms:
@@ -80,31 +80,31 @@ def _bitmask(positions: Iterable[int]) -> int:
     return sum(1 << position for position in positions)
 
 
-def suited(catalog: Catalog, fit: Requirements) -> int:
+def rooms_suitable_for(catalog: Catalog, fit: Requirements) -> int:
     """Return the rooms that have the required capacity and labels, whether free or not."""
-    index = index_of(catalog)
+    index = catalog_index(catalog)
     suitable_rooms = index.everywhere.rooms
     if fit.seats:
         capacity_index = bisect_left(index.seats, fit.seats)
         suitable_rooms = index.with_seats[capacity_index] if capacity_index < len(index.seats) else 0
     for need in fit.needs:
-        suitable_rooms &= index.labelled.get(spelling(need), 0)
+        suitable_rooms &= index.labelled.get(normalize_name(need), 0)
     return suitable_rooms
 
 
-def kept_away(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> int:
+def reserved_for_others(catalog: Catalog, faculty_id: int, labs: int, fit: Requirements) -> int:
     """Return the suitable rooms, free or not, that are reserved for other faculties.
 
     Labs are included only if `labs` is not zero.
     """
-    reserved_rooms = suited(catalog, fit) & ~catalog.open_to(faculty_id)
-    return reserved_rooms if labs else reserved_rooms & ~index_of(catalog).labs
+    reserved_rooms = rooms_suitable_for(catalog, fit) & ~catalog.rooms_open_to(faculty_id)
+    return reserved_rooms if labs else reserved_rooms & ~catalog_index(catalog).labs
 
 
-def available(catalog: Catalog, free: int, fit: Requirements) -> int:
+def available_rooms(catalog: Catalog, free: int, fit: Requirements) -> int:
     """Return the free rooms that meet the requirements. A joined (combined) room is free if all its parts are."""
-    suitable_rooms = suited(catalog, fit)
-    joined = suitable_rooms & index_of(catalog).joined
+    suitable_rooms = rooms_suitable_for(catalog, fit)
+    joined = suitable_rooms & catalog_index(catalog).joined
     for position in positions_in(joined):
         if catalog.bits[position] & ~free:
             joined ^= 1 << position
@@ -115,25 +115,27 @@ class _RoomPool:
     """Candidate classrooms or labs, grouped by how well they match the request's preferences, best group first."""
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
-        self._bits, self._is_by_seats = catalog.bits, is_by_seats
-        self._levels = [level for level in levels if level]
-        self._rooms = sum(self._levels)
-        self._flags = [f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._levels]  # faster to index than an int
+        self._room_masks, self._orders_by_seats = catalog.bits, is_by_seats
+        self._preference_levels = [level for level in levels if level]
+        self._rooms = sum(self._preference_levels)
+        self._level_bit_strings = [
+            f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._preference_levels
+        ]  # faster to index than an int
 
-    def has(self, count: int, area: RoomSearchArea) -> bool:
+    def has_at_least(self, count: int, area: RoomSearchArea) -> bool:
         """Return whether the search area `area` has at least `count` of these rooms, even if some of them overlap."""
         return (self._rooms & area.rooms).bit_count() >= count
 
-    def best(self, count: int, area: RoomSearchArea) -> Sequence[_Ranked]:
+    def best_rooms(self, count: int, area: RoomSearchArea) -> Sequence[_Ranked]:
         """Return up to `count` of the best rooms in the search area `area`, no two of which share physical space."""
         ranked_rooms: list[_Ranked] = []
         if not count:
             return ranked_rooms
-        used_space, order = 0, area.by_seats if self._is_by_seats else area.positions
-        for level, flags in enumerate(self._flags):
+        used_space, order = 0, area.by_seats if self._orders_by_seats else area.positions
+        for level, flags in enumerate(self._level_bit_strings):
             for position in order:
-                if flags[position] == "1" and not self._bits[position] & used_space:
-                    used_space |= self._bits[position]
+                if flags[position] == "1" and not self._room_masks[position] & used_space:
+                    used_space |= self._room_masks[position]
                     ranked_rooms.append((level, position))
                     if len(ranked_rooms) == count:
                         return ranked_rooms
@@ -156,23 +158,23 @@ def best_fit(
     3. all rooms in one building, if a building has enough
     4. the smallest rooms if a capacity is required, otherwise catalog order
 
-    Labs, mobile labs and partial proposals are handled as in `base.whole_then_mobile` (requirement A7).
+    Labs, mobile labs and partial proposals are handled as in `base.choose_with_mobile_labs` (requirement A7).
     """
-    index = index_of(catalog)
-    levels = preference_levels(index, available(catalog, free, fit), fit.wishes)
+    index = catalog_index(catalog)
+    levels = preference_levels(index, available_rooms(catalog, free, fit), fit.wishes)
     if classrooms + labs == 1:
-        return _one_room(index, levels, bool(labs), bool(fit.seats))
+        return _choose_one_room(index, levels, bool(labs), bool(fit.seats))
     classroom_pool = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
     lab_pool = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
-    real_labs = lab_pool.best(labs, index.everywhere)
+    real_labs = lab_pool.best_rooms(labs, index.everywhere)
     classrooms_needed = classrooms + labs - len(real_labs)
-    rooms = classroom_pool.best(classrooms_needed, index.everywhere)
+    rooms = classroom_pool.best_rooms(classrooms_needed, index.everywhere)
     if len(rooms) < classrooms_needed:
         if not partial or not (rooms or real_labs):
             return None
         classrooms = min(classrooms, len(rooms))
     best_rooms: Sequence[Sequence[_Ranked]] = rooms, real_labs
-    best_rooms = _in_one_building(catalog, fit, (classroom_pool, lab_pool), best_rooms) or best_rooms
+    best_rooms = _choose_in_one_building(catalog, fit, (classroom_pool, lab_pool), best_rooms) or best_rooms
     chosen_classrooms, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best_rooms)
     return RoomSelection(chosen_classrooms[:classrooms], chosen_labs, chosen_classrooms[classrooms:])
 
@@ -180,7 +182,7 @@ def best_fit(
 BY_FIT: Final = Policy(2, BEST_FIT, best_fit)
 
 
-def choose(
+def choose_rooms(
     policy: Policy, catalog: Catalog, free: int, classrooms: int, labs: int, partial: bool, fit: Requirements | None
 ) -> RoomSelection | None:
     """Choose rooms with `policy`, or with `best_fit` if the request has requirements (`fit`)."""
@@ -193,7 +195,7 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
     """Rank rooms in groups: most matched preferences first, then individual rooms before joined (combined) ones."""
     rooms_by_match_count = [found]
     for preference in wishes:
-        labelled = index.labelled.get(spelling(preference), 0)
+        labelled = index.labelled.get(normalize_name(preference), 0)
         rooms_by_match_count = [
             with_one_fewer & labelled | with_same_count & ~labelled
             for with_one_fewer, with_same_count in zip(
@@ -207,7 +209,9 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
     ]
 
 
-def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_seats: bool) -> RoomSelection | None:
+def _choose_one_room(
+    index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_seats: bool
+) -> RoomSelection | None:
     """Apply the criteria of `best_fit` to a request for one room, without searching every building."""
     labs = next(filter(None, (level & index.labs for level in levels)), 0) if is_lab else 0
     best_rooms = labs or next(filter(None, (level & ~index.labs for level in levels)), 0)
@@ -223,16 +227,16 @@ def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_se
     return RoomSelection((), room, ()) if labs else RoomSelection((), (), room)
 
 
-def _in_one_building(
+def _choose_in_one_building(
     catalog: Catalog, requirements: Requirements, pools: Sequence[_RoomPool], overall_best: Sequence[Sequence[_Ranked]]
 ) -> Sequence[Sequence[_Ranked]] | None:
     """Return a selection within one building that is as good as `overall_best`, or None if there is none."""
     best_levels = [[level for level, _ in ranked] for ranked in overall_best]
     best_selection, fewest_seats = None, 0
-    for area in index_of(catalog).buildings:
-        if not all(pool.has(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)):
+    for area in catalog_index(catalog).buildings:
+        if not all(pool.has_at_least(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)):
             continue
-        rooms = [pool.best(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)]
+        rooms = [pool.best_rooms(len(ranked), area) for pool, ranked in zip(pools, overall_best, strict=True)]
         if [[level for level, _ in ranked] for ranked in rooms] != best_levels:
             continue
         if not requirements.seats:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, do_meet, meetings
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_overlap, meetings
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, parse_date
@@ -31,12 +31,12 @@ class TeachingHours:
     """When classes are held: Monday to Friday from 8:00 to 18:00, widened to include all the given meeting times."""
 
     def __init__(self, in_use: Iterable[Hours]) -> None:
-        self._windows = dict.fromkeys(_WORKING_DAYS, _WORKING_HOURS)
+        self._hours_by_day = dict.fromkeys(_WORKING_DAYS, _WORKING_HOURS)
         self._usual_starts: set[int] = set()
         for start, end in {meeting for hours in in_use for meeting in meetings(hours)}:
             day, start_slot = divmod(start, SLOTS_A_DAY)
-            window_start, window_end = self._windows.get(day, (SLOTS_A_DAY, 0))
-            self._windows[day] = min(window_start, start_slot), max(window_end, start_slot + end - start)
+            window_start, window_end = self._hours_by_day.get(day, (SLOTS_A_DAY, 0))
+            self._hours_by_day[day] = min(window_start, start_slot), max(window_end, start_slot + end - start)
             self._usual_starts.add(start_slot)
 
     def other_times(
@@ -52,10 +52,10 @@ class TeachingHours:
         suggestions: list[OtherTime] = []
         suggested_hours: list[Hours] = []
         for hours in self._shifted_hours(fit.hours):
-            if any(do_meet(hours, other_hours) for other_hours in suggested_hours):
+            if any(hours_overlap(hours, other_hours) for other_hours in suggested_hours):
                 continue
             try:
-                shifted_requirements = _shifted(fit, hours, calendar)
+                shifted_requirements = _shift_requirements(fit, hours, calendar)
             except InvalidDates:
                 continue
             if (room := free_room(shifted_requirements)) is not None:
@@ -82,18 +82,18 @@ class TeachingHours:
             if days or start != original_start
         )
         for *_, days, slot_shift in shifts:
-            if all(self._includes(start, end, days, slot_shift) for start, end in meetings(hours)):
+            if all(self._is_within_hours(start, end, days, slot_shift) for start, end in meetings(hours)):
                 yield tuple(time + days * SLOTS_A_DAY + slot_shift for time in hours)
 
-    def _includes(self, start: int, end: int, days: int, slot_shift: int) -> bool:
+    def _is_within_hours(self, start: int, end: int, days: int, slot_shift: int) -> bool:
         day, start_slot = divmod(start, SLOTS_A_DAY)
-        window_start, window_end = self._windows.get(day + days, (0, 0))
+        window_start, window_end = self._hours_by_day.get(day + days, (0, 0))
         return window_start <= start_slot + slot_shift and start_slot + slot_shift + end - start <= window_end
 
 
-def _shifted(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:
+def _shift_requirements(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:
     """Return a request with all its meetings shifted to `hours`. Raises InvalidDates."""
-    if not requirements.is_extended or (calendar is None and not requirements.schedule):
+    if not requirements.has_extended_fields or (calendar is None and not requirements.schedule):
         return requirements._replace(hours=hours)
     days = hours[0] // SLOTS_A_DAY - requirements.hours[0] // SLOTS_A_DAY
     minutes = (hours[0] - requirements.hours[0] - days * SLOTS_A_DAY) * SLOT_MINUTES

@@ -8,7 +8,7 @@ from functools import lru_cache
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.policies.best_fit import available
+from projections.rooms.policies.best_fit import available_rooms
 
 
 def planned_room(
@@ -19,10 +19,10 @@ def planned_room(
     The request must be for one room, and that room must be free and meet every requirement. A classroom may serve as a
     lab, but not the reverse.
     """
-    position = _positions(catalog).get(room)
+    position = _positions_by_id(catalog).get(room)
     if classrooms + labs != 1 or position is None:
         return None
-    if not available(catalog, free, fit) >> position & 1:
+    if not available_rooms(catalog, free, fit) >> position & 1:
         return None
     if catalog.rooms[position].kind == LAB:
         return RoomSelection((), (position,), ()) if labs else None
@@ -30,5 +30,5 @@ def planned_room(
 
 
 @lru_cache(maxsize=16)
-def _positions(catalog: Catalog) -> Mapping[str, int]:
+def _positions_by_id(catalog: Catalog) -> Mapping[str, int]:
     return {room: position for position, room in enumerate(catalog.ids)}

@@ -23,7 +23,7 @@ from projections.rooms.history.store import RESULTS, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.request_schedules import schedule_of
-from projections.rooms.queries.upcoming import running_day, upcoming_times
+from projections.rooms.queries.upcoming import today_if_running, upcoming_times
 
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
@@ -55,7 +55,7 @@ class Allocation:
     moved_from, moved_to       only in a room's history: the previous and next room of a moved allocation
     also                       the further names of cross-listed sections
     placements                 each room with its times, if it has any room for only some of its times; else empty
-    request                    the request's number (see `RequestQuery.story`); 0 if read from an export
+    request                    the request's number (see `RequestQuery.lifecycle_of`); 0 if read from an export
     requirements               the current requirements with their dates and details; None if read from an export
     person, ended_by_person    who requested it (in a room's history, who began the period) and who ended it, if logged
     """
@@ -113,7 +113,7 @@ class Allocation:
             RoomPlacement(names.get(room, room), dated_times) for room, dated_times in self.placements
         )
 
-    def has(self, room: str) -> bool:
+    def has_room(self, room: str) -> bool:
         """Return whether the allocation includes `room`."""
         return room in self.classrooms or room in self.labs or room in self.mobile
 
@@ -203,9 +203,9 @@ class AllocationHistory:
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term, in the order in which they were confirmed."""
         for term_name in self._history.terms:
-            yield from self.of(term_name)
+            yield from self.allocations_in(term_name)
 
-    def of(self, term: str, room: str | None = None) -> Iterator[Allocation]:
+    def allocations_in(self, term: str, room: str | None = None) -> Iterator[Allocation]:
         """Yield a term's allocations in the order in which they were confirmed, each with its latest rooms.
 
         With `room`, yield only those whose latest rooms include it, a part of it, or a joined room that contains it.
@@ -216,7 +216,7 @@ class AllocationHistory:
             if (position := term_history.position_of(room)) is None:
                 return iter(())
             rows = [row for row in rows if self._current_version(row).overlapping(term_history, position)]
-        return map(self._allocation, rows)
+        return map(self._build_allocation, rows)
 
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
         """Return one entry for each period in which an allocation had a room, in the order in which they began.
@@ -232,22 +232,24 @@ class AllocationHistory:
         for row in self._confirmed_rows(term):
             versions_of_rooms = self._room_versions(row)
             if len(versions_of_rooms) == 1:
-                periods += [self._allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
+                periods += (
+                    [self._build_allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
+                )
                 continue
             start_versions: dict[int, _AllocationVersion] = {}
             once_upcoming: set[int] = set()
             for version in versions_of_rooms:
                 # A move from today ends the period, although the past meetings keep the room.
-                upcoming = set(self._from_day(row, version, self._today).positions)
+                upcoming = set(self._without_past_rooms(row, version, self._today).positions)
                 once_upcoming |= upcoming
                 held_positions = version.overlapping(term_history, position) - (once_upcoming - upcoming)
                 periods += [
-                    self._period(row, held_position, start_versions.pop(held_position), version.seq)
+                    self._room_period(row, held_position, start_versions.pop(held_position), version.seq)
                     for held_position in sorted(start_versions.keys() - held_positions)
                 ]
                 start_versions = dict.fromkeys(sorted(held_positions), version) | start_versions
             periods += [
-                self._period(row, held_position, start, None) for held_position, start in start_versions.items()
+                self._room_period(row, held_position, start, None) for held_position, start in start_versions.items()
             ]
         return sorted(periods, key=attrgetter("seq"))
 
@@ -265,33 +267,33 @@ class AllocationHistory:
             return []
         changes = []
         for row in self._confirmed_rows(term):
-            timeline = self._timeline(row, term_history)
+            timeline = self._versions_with_renames(row, term_history)
             later_versions = timeline[sum(version.seq <= since_seq for version in timeline) - 1 :]
             steps = [step for step in pairwise(later_versions) if _versions_differ(*step, term_history, position)]
             if every_step:
-                changes += [self._change(row, term_history, [step]) for step in steps]
+                changes += [self._net_change(row, term_history, [step]) for step in steps]
             elif _versions_differ(later_versions[0], later_versions[-1], term_history, position):
-                changes.append(self._change(row, term_history, steps))
+                changes.append(self._net_change(row, term_history, steps))
         return sorted(changes, key=attrgetter("changed_seq"))
 
     def rooms_in_use(self, term: str) -> tuple[int, int]:
-        """Count a term's classrooms and labs that have an allocation. Unlike `use`, a shared room counts once."""
+        """Count a term's classrooms and labs that have an allocation. Unlike `term_summaries`, a shared room counts once."""
         catalog, selections = self._history.terms[term].catalog, self._allocated_rooms(term)
 
-        def distinct(positions: set[int]) -> int:
+        def count_single_rooms(positions: set[int]) -> int:
             rooms = [catalog.rooms[position] for position in positions]
             return len({part for room in rooms for part in room.parts or (room.id,)})
 
         return (
-            distinct({position for rooms in selections for position in rooms.classrooms + rooms.mobile}),
-            distinct({position for rooms in selections for position in rooms.labs}),
+            count_single_rooms({position for rooms in selections for position in rooms.classrooms + rooms.mobile}),
+            count_single_rooms({position for rooms in selections for position in rooms.labs}),
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
         rows = (row for row in self._confirmed_rows(term) if self._history.result_of(row) != store.RELEASED)
         return [self._current_version(row).rooms for row in rows]
 
-    def use(self) -> Mapping[str, TermSummary]:
+    def term_summaries(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
         history = self._history
         totals = {}
@@ -303,8 +305,8 @@ class AllocationHistory:
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
                 closed_by=None if closed_seq is None else self._actor_and_reason(closed_seq)[0],
                 allocations=len(selections),
-                classrooms=sum(catalog.singles(rooms.classrooms + rooms.mobile) for rooms in selections),
-                labs=sum(catalog.singles(rooms.labs) for rooms in selections),
+                classrooms=sum(catalog.count_single_rooms(rooms.classrooms + rooms.mobile) for rooms in selections),
+                labs=sum(catalog.count_single_rooms(rooms.labs) for rooms in selections),
                 totals=(catalog.total - catalog.labs_total, catalog.labs_total),
             )
         return totals
@@ -324,14 +326,14 @@ class AllocationHistory:
         """Return an allocation's rooms at its confirmation and after each correction, reversed release and reversal."""
         history, versions = self._history, self._history.versions.get(row, ())
         original = versions[0].placements if versions else ()
-        original_requirements = history.wish_at(row, 0).fit if versions else None
+        original_requirements = history.parameters_at(row, 0).fit if versions else None
         versions_of_rooms = [
-            _AllocationVersion(history.answered[row], history.chosen(row), original, original_requirements)
+            _AllocationVersion(history.answered[row], history.proposed_rooms(row), original, original_requirements)
         ]
         for seq, _, placements in versions[1:]:
             catalog = history.terms[history.term_of(row)].catalog_at(seq)
             rooms = RoomSelection(*selection_of(catalog, placements))
-            versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
+            versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.parameters_at(row, seq).fit))
         for reinstatement in history.reinstatements.get(row, ()):
             index = sum(version.seq < reinstatement.seq for version in versions_of_rooms)
             reinstated = versions_of_rooms[index - 1]._replace(seq=reinstatement.seq)
@@ -339,15 +341,18 @@ class AllocationHistory:
         return versions_of_rooms
 
     def _current_version(self, row: int) -> _AllocationVersion:
-        return self._from_day(row, self._room_versions(row)[-1], self._today)
+        return self._without_past_rooms(row, self._room_versions(row)[-1], self._today)
 
-    def _from_day(self, row: int, version: _AllocationVersion, day: date | None) -> _AllocationVersion:
+    def _without_past_rooms(self, row: int, version: _AllocationVersion, day: date | None) -> _AllocationVersion:
         """Return a version without the rooms that it has only before `day`, unless all of its meetings are earlier."""
         if day is None or not version.placements:
             return version
         term, requirements = self._history.terms[self._history.term_of(row)], version.fit or ANY
         dated_times = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
-        if running_day(dated_times.calendar, day) is None or upcoming_times(dated_times, requirements, day) is None:
+        if (
+            today_if_running(dated_times.calendar, day) is None
+            or upcoming_times(dated_times, requirements, day) is None
+        ):
             return version
         placements = tuple(
             placement._replace(times=upcoming.stored)
@@ -369,7 +374,7 @@ class AllocationHistory:
         differences = calendar.occurrences(union((left - right) | (right - left) for left, right in pairs))
         return min([self._today, *(occurrence.day for occurrence in differences[:1])])
 
-    def _timeline(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
+    def _versions_with_renames(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
         """Return every version of an allocation's rooms, including renames.
 
         The first version is empty, and so is the last if the allocation has ended.
@@ -377,7 +382,7 @@ class AllocationHistory:
         versions_of_rooms = [_AllocationVersion(0, _NO_ROOMS), *self._room_versions(row)]
         if ended_seq := self._history.ended[row]:
             versions_of_rooms.append(_AllocationVersion(ended_seq, _NO_ROOMS))
-        for seq in term.relisted_seqs:
+        for seq in term.catalog_change_seqs:
             index = sum(version.seq < seq for version in versions_of_rooms)
             relisted_version = versions_of_rooms[index - 1]._replace(seq=seq)
             if relisted_version.names(term) != versions_of_rooms[index - 1].names(term):
@@ -387,21 +392,23 @@ class AllocationHistory:
     def _actor_and_reason(self, seq: int) -> tuple[str, str | None]:
         """Return the actor and the reason of an event that began, changed or ended allocations."""
         history = self._history
-        if (note := history.note(seq)) is not None:
+        if (note := history.event_summary(seq)) is not None:
             return note.actor, dict(note.body).get("reason")
         row = history.subjects[seq - 1]
         return (
-            history.release(row, seq)
+            history.release_record(row, seq)
             if seq > history.answered[row]
-            else (faculty_actor(history.asker_of(row)[0]), None)
+            else (faculty_actor(history.requester_of(row)[0]), None)
         )
 
-    def _allocation(self, row: int) -> Allocation:
+    def _build_allocation(self, row: int) -> Allocation:
         history = self._history
-        request, requester, seq = history.wish_of(row), history.asker_of(row), history.answered[row]
+        request, requester, seq = history.parameters_of(row), history.requester_of(row), history.answered[row]
         program, ids = history.programs[requester[:2]], history.terms[request.term].catalog.ids
         is_corrected = row in history.versions
-        classrooms, labs, mobile_labs = self._current_version(row).rooms if is_corrected else history.chosen(row)
+        classrooms, labs, mobile_labs = (
+            self._current_version(row).rooms if is_corrected else history.proposed_rooms(row)
+        )
         allocation = Allocation(
             term=request.term,
             faculty_id=requester.faculty_id,
@@ -442,14 +449,14 @@ class AllocationHistory:
 
     def _partial_placements(self, row: int, placements: Placements, seq: int) -> tuple[RoomPlacement, ...]:
         """Return placements as of event `seq` with their dates, or nothing if each covers all the request's times."""
-        parameters = self._history.wish_at(row, seq)
+        parameters = self._history.parameters_at(row, seq)
         term, hours = self._history.terms[parameters.term], parameters.fit.times if parameters.fit else ()
         if all(placement.times == Times.of(hours) for placement in placements):
             return ()
         ids, calendar = term.catalog.ids, term.calendar_at(seq)
         return tuple(RoomPlacement(ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements)
 
-    def _period(self, row: int, position: int, start: _AllocationVersion, end_seq: int | None) -> Allocation:
+    def _room_period(self, row: int, position: int, start: _AllocationVersion, end_seq: int | None) -> Allocation:
         """Return the room-history entry for one period in which an allocation had the room at `position`.
 
         `end_seq` is the correction that ended the period, or None if no correction did.
@@ -458,7 +465,7 @@ class AllocationHistory:
         catalog = history.terms[history.term_of(row)].catalog
         classrooms, labs, mobile_labs = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
-            self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,
+            self._build_allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
         if seq != history.answered[row]:
@@ -481,7 +488,7 @@ class AllocationHistory:
                 period.state, period.moved_to = MOVED, catalog.ids[move.to]
         return period
 
-    def _change(
+    def _net_change(
         self, row: int, term: TermRoomHistory, steps: Sequence[tuple[_AllocationVersion, _AllocationVersion]]
     ) -> AllocationChange:
         """Combine consecutive (before, after) versions of an allocation into one net change.
@@ -492,12 +499,15 @@ class AllocationHistory:
         if self._today is not None and (old_version.placements or new_version.placements):
             is_added_or_ended = old_version.rooms is _NO_ROOMS or new_version.rooms is _NO_ROOMS
             day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
-            old_version, new_version = self._from_day(row, old_version, day), self._from_day(row, new_version, day)
+            old_version, new_version = (
+                self._without_past_rooms(row, old_version, day),
+                self._without_past_rooms(row, new_version, day),
+            )
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
         seq = moves[-1] if moves else new_version.seq
         actor, reason = self._actor_and_reason(seq)
         return AllocationChange(
-            allocation=self._allocation(row),
+            allocation=self._build_allocation(row),
             change=_classify_change(old_version, new_version, term),
             before=old_version.names(term),
             after=new_version.names(term),

@@ -35,20 +35,20 @@ class TermAllocations:
     allocations: list[Allocation] = field(default_factory=list)
     parts: dict[str, int] = field(default_factory=dict)
 
-    def list_rooms(self, rooms: Sequence[Mapping[str, Any]]) -> None:
+    def set_catalog(self, rooms: Sequence[Mapping[str, Any]]) -> None:
         """Apply a new catalog. Rooms of earlier catalogs remain in `rooms`."""
         kinds = Counter(room["kind"] for room in rooms if "parts" not in room)
         self.rooms |= {room["id"] for room in rooms}
         self.classrooms, self.labs = kinds["classroom"], kinds["lab"]
         self.parts |= {room["id"]: len(room["parts"]) for room in rooms if "parts" in room}
 
-    def singles(self, rooms: Sequence[str]) -> int:
+    def count_single_rooms(self, rooms: Sequence[str]) -> int:
         """Count individual rooms. A joined room counts once for each room that it combines."""
         return sum(self.parts.get(room, 1) for room in rooms)
 
 
 class AllocationsFromExport:
-    """Build the terms and their allocations from exported events. Only `take` modifies the state."""
+    """Build the terms and their allocations from exported events. Only `apply_event` modifies the state."""
 
     def __init__(self) -> None:
         self.terms: dict[str, TermAllocations] = {}
@@ -59,27 +59,27 @@ class AllocationsFromExport:
         self._released_by_import: dict[Transaction, Allocation] = {}
         self._placements: dict[str, ExportedPlacements] = {}
 
-    def take(self, event: Mapping[str, Any]) -> None:
+    def apply_event(self, event: Mapping[str, Any]) -> None:
         """Apply the next event from `projections.rooms.history.export.EventExporter`, starting at sequence number 1."""
         body = event["body"]
         match event["type"]:
             case "TermOpened":
                 term = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
-                term.list_rooms(body["rooms"])
+                term.set_catalog(body["rooms"])
                 self._placements[body["term"]] = ExportedPlacements(body["rooms"])
             case "TermRelisted":
-                self.terms[body["term"]].list_rooms(body["rooms"])
+                self.terms[body["term"]].set_catalog(body["rooms"])
                 self._rename(body["term"], body.get("renamed", {}))
-                self._placements[body["term"]].relist(body["rooms"], body.get("renamed", {}))
+                self._placements[body["term"]].replace_catalog(body["rooms"], body.get("renamed", {}))
             case "TermDated":
                 self._placements[body["term"]].set_dates(body, self.terms[body["term"]].allocations)
-            case "Corrected" if self._placements[body["term"]].is_needed(body, self._active_allocations):
+            case "Corrected" if self._placements[body["term"]].needs_placements(body, self._active_allocations):
                 self._placements[body["term"]].correct(body, self._active_allocations, event["ts"])
                 self._update_cancellations(event)
             case "Corrected":
                 changes_by_transaction: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
                 for change in body["changes"]:
-                    changes_by_transaction.setdefault(_transaction(change), {})[change["room"]] = change
+                    changes_by_transaction.setdefault(_transaction_key(change), {})[change["room"]] = change
                 for transaction, changes in changes_by_transaction.items():
                     self._active_allocations[transaction].move(changes)
                     self._active_allocations[transaction].corrected = event["ts"]
@@ -88,19 +88,19 @@ class AllocationsFromExport:
             case "FacultyRegistered":
                 self._faculties[body["faculty_id"]] = body["faculty"]
             case "Reserved":
-                self._proposals[_transaction(body)] = body
+                self._proposals[_transaction_key(body)] = body
             case "Confirmed":
-                self._confirm(self._proposals.pop(_transaction(body)), event)
+                self._confirm(self._proposals.pop(_transaction_key(body)), event)
             case "Rejected" | "Expired":
-                del self._proposals[_transaction(body)]
+                del self._proposals[_transaction_key(body)]
             case "Released":
-                allocation = self._active_allocations.pop(_transaction(body))
+                allocation = self._active_allocations.pop(_transaction_key(body))
                 if body.get("by_import"):
-                    self._released_by_import[_transaction(body)] = allocation
-                _end(allocation, RELEASED, event, body["reason"])
+                    self._released_by_import[_transaction_key(body)] = allocation
+                _end_allocation(allocation, RELEASED, event, body["reason"])
             case "Reinstated":
-                allocation = self._released_by_import.pop(_transaction(body))
-                self._active_allocations[_transaction(body)] = allocation
+                allocation = self._released_by_import.pop(_transaction_key(body))
+                self._active_allocations[_transaction_key(body)] = allocation
                 allocation.state = CONFIRMED
                 allocation.ended = allocation.ended_by = allocation.reason = None
 
@@ -112,10 +112,10 @@ class AllocationsFromExport:
     def _update_cancellations(self, event: Mapping[str, Any]) -> None:
         """End the allocations whose meetings a correction all cancelled, and resume those that it restored."""
         body = event["body"]
-        for transaction in map(_transaction, body.get("amendments", ())):
+        for transaction in map(_transaction_key, body.get("amendments", ())):
             allocation = self._active_allocations[transaction]
             if self._placements[body["term"]].is_cancelled(transaction):
-                _end(allocation, RELEASED, event, body["reason"])
+                _end_allocation(allocation, RELEASED, event, body["reason"])
             else:
                 allocation.state = CONFIRMED
                 allocation.ended = allocation.ended_by = allocation.reason = None
@@ -153,7 +153,7 @@ class AllocationsFromExport:
             also=tuple(proposal.get("also", ())),
         )
         self._placements[allocation.term].confirm(proposal)
-        self._active_allocations[_transaction(proposal)] = allocation
+        self._active_allocations[_transaction_key(proposal)] = allocation
         self.terms[allocation.term].allocations.append(allocation)
 
     def _close(self, term: TermAllocations, event: Mapping[str, Any]) -> None:
@@ -161,17 +161,17 @@ class AllocationsFromExport:
         for allocation in term.allocations:
             transaction = allocation.faculty_id, allocation.transaction_id
             if self._active_allocations.get(transaction) is allocation:
-                _end(self._active_allocations.pop(transaction), CLOSED, event, None)
+                _end_allocation(self._active_allocations.pop(transaction), CLOSED, event, None)
         self._proposals = {
             transaction: proposal for transaction, proposal in self._proposals.items() if proposal["term"] != term.term
         }
 
 
-def _transaction(body: Mapping[str, Any]) -> Transaction:
+def _transaction_key(body: Mapping[str, Any]) -> Transaction:
     return body["faculty_id"], body["transaction_id"]
 
 
-def _end(allocation: Allocation, state: str, event: Mapping[str, Any], reason: str | None) -> None:
+def _end_allocation(allocation: Allocation, state: str, event: Mapping[str, Any], reason: str | None) -> None:
     if allocation.state != CONFIRMED:  # all its meetings were cancelled earlier
         return
     allocation.state, allocation.ended, allocation.ended_by = state, event["ts"], event["actor"]

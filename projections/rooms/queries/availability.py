@@ -8,10 +8,10 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, week_set
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, week_mask
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, Times
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
+from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.occupancy import Occupancy
 
@@ -69,9 +69,9 @@ class Availability:
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             times = history.placed_times(row, position, seq)
-            self._used_rooms[occupied(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
+            self._used_rooms[times_within_term(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
         for position, times in term_history.closures_at(seq).items():
-            self._closed_rooms[occupied(self.calendar, times)] |= 1 << position
+            self._closed_rooms[times_within_term(self.calendar, times)] |= 1 << position
         return self
 
     def free_during(self, wanted: Times) -> int:
@@ -82,9 +82,12 @@ class Availability:
                 free_mask &= ~rooms
         return free_mask
 
-    def on(self, day: date) -> DayAvailability:
+    def free_rooms_on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
-        used_by_hour, closed_by_hour = self._by_hour(self._used_rooms, day), self._by_hour(self._closed_rooms, day)
+        used_by_hour, closed_by_hour = (
+            self._room_masks_by_hour(self._used_rooms, day),
+            self._room_masks_by_hour(self._closed_rooms, day),
+        )
         free = [
             self.catalog.every & ~(used_rooms | closed_rooms)
             for used_rooms, closed_rooms in zip(used_by_hour, closed_by_hour, strict=True)
@@ -103,13 +106,13 @@ class Availability:
         return DayAvailability(
             day,
             range(min(busy_hours), max(busy_hours) + 1),
-            self._hourly(None, positions, free),
-            [self._hourly(name, by_building[name], free) for name in names],
+            self._hourly_rooms(None, positions, free),
+            [self._hourly_rooms(name, by_building[name], free) for name in names],
             [rooms.bit_count() for rooms in used_by_hour],
         )
 
-    def _by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
-        week = ALL_WEEKS if self.calendar is None else week_set([self.calendar.week_of(day)])
+    def _room_masks_by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
+        week = ALL_WEEKS if self.calendar is None else week_mask([self.calendar.week_of(day)])
         midnight, rooms_by_hour = day.weekday() * SLOTS_A_DAY, [0] * 24
         for times, rooms in rooms_by_times.items():
             for start, end, weeks in times.spans:
@@ -118,7 +121,7 @@ class Availability:
                         rooms_by_hour[hour] |= rooms
         return rooms_by_hour
 
-    def _hourly(self, building: str | None, positions: Sequence[int], free: Sequence[int]) -> HourlyRooms:
+    def _hourly_rooms(self, building: str | None, positions: Sequence[int], free: Sequence[int]) -> HourlyRooms:
         rooms = self.catalog.rooms
         by_hour = {
             hour: [rooms[position] for position in positions if mask >> position & 1] for hour, mask in enumerate(free)

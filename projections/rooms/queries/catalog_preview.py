@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.name_matching import perhaps_renamed, renamed
+from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.history.store import RequestHistory
 
 
@@ -24,23 +24,25 @@ class CatalogPreview(NamedTuple):
     losing: int
 
 
-def preview_of(
+def preview_catalog(
     past: RequestHistory, name: str, listed: Catalog, said: Iterable[tuple[str, str]] = ()
 ) -> CatalogPreview | None:
     """Return the preview for the term `name`, or None if it is not open. `said` lists the operator's renames."""
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None:
         return None
-    old_catalog, holders = term.catalog, sorted(past.holders(term, past.seq))
+    old_catalog, holders = term.catalog, sorted(past.room_occupants(term, past.seq))
     said = tuple(said)
-    names = renamed(old_catalog, listed, said)
+    names = find_renamed_rooms(old_catalog, listed, said)
     if old_catalog.is_sample:
-        return CatalogPreview(names, {}, is_sample=True, losing=len(losing_requests(past, name, listed, said)))
+        return CatalogPreview(names, {}, is_sample=True, losing=len(requests_losing_rooms(past, name, listed, said)))
     occupied_rooms = [old_catalog.ids[holder.position] for holder in holders]
-    return CatalogPreview(names, perhaps_renamed(old_catalog, listed, names, occupied_rooms), is_sample=False, losing=0)
+    return CatalogPreview(
+        names, guess_renamed_rooms(old_catalog, listed, names, occupied_rooms), is_sample=False, losing=0
+    )
 
 
-def losing_requests(
+def requests_losing_rooms(
     past: RequestHistory, name: str, listed: Catalog, said: Iterable[tuple[str, str]] = (), seq: int | None = None
 ) -> Sequence[int]:
     """Return the numbers of the requests that would lose sample rooms if the term `name` got the rooms `listed`.
@@ -50,7 +52,7 @@ def losing_requests(
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None or not term.catalog.is_sample:
         return ()
-    names, kinds = renamed(term.catalog, listed, said), {room.id: room.kind for room in listed.single}
+    names, kinds = find_renamed_rooms(term.catalog, listed, said), {room.id: room.kind for room in listed.single_rooms}
     is_retained = [kinds.get(names.get(room.id, room.id)) == room.kind for room in term.catalog.rooms]
-    holders = past.holders(term, past.seq if seq is None else seq)
+    holders = past.room_occupants(term, past.seq if seq is None else seq)
     return sorted({past.decided[holder.row] for holder in holders if not is_retained[holder.position]})

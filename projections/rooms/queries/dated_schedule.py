@@ -14,7 +14,7 @@ from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placements, unplaced_times
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
-from projections.rooms.domain.shared_rooms import same_rooms
+from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
@@ -61,9 +61,9 @@ class ScheduledMeeting(NamedTuple):
         return display_name(self.program, self.requirements)
 
     @property
-    def is_single(self) -> bool:
+    def is_single_date(self) -> bool:
         """Whether it was booked for particular dates and not as a weekly series."""
-        return _is_single(self.requirements)
+        return _is_single_date(self.requirements)
 
     @property
     def is_over_capacity(self) -> bool:
@@ -116,30 +116,30 @@ class DatedSchedule:
         """Return whether the term's rooms can be booked for a date."""
         return self.calendar is None or day in self.calendar
 
-    def in_room(self, room: Room, day: date) -> RoomDay:
+    def room_day(self, room: Room, day: date) -> RoomDay:
         """Return the meetings and closures that occupy any part of a room."""
         meetings: list[ScheduledMeeting] = []
         closures: list[ScheduledClosure] = []
         for term in self._terms_on(day):
-            mask = same_rooms(self.catalog.bits[self._positions[room.id]], self.catalog, term.catalog)
+            mask = translate_room_mask(self.catalog.bits[self._positions[room.id]], self.catalog, term.catalog)
             meetings += term.meetings_in(mask, day)
             closures += term.closures_of(mask, day)
-        return RoomDay(sorted(meetings, key=_by_time), closures)
+        return RoomDay(sorted(meetings, key=_time_sort_key), closures)
 
-    def of_requests(self, requests: Iterable[int], day: date) -> list[ScheduledMeeting]:
+    def meetings_of_requests(self, requests: Iterable[int], day: date) -> list[ScheduledMeeting]:
         """Return the meetings of the requests with these numbers, one for each room."""
         terms = {term.name: term for term in self._terms_on(day)}
         meetings: list[ScheduledMeeting] = []
         for request in requests:
-            row = self._history.rows_until(request) - 1
+            row = self._history.row_count_until(request) - 1
             if term := terms.get(self._history.term_of(row)):
                 meetings += term.meetings_of(row, day)
-        return sorted(meetings, key=_by_time)
+        return sorted(meetings, key=_time_sort_key)
 
-    def without_room(self, day: date) -> list[ScheduledMeeting]:
+    def meetings_without_room(self, day: date) -> list[ScheduledMeeting]:
         """Return the meetings whose room a correction took away."""
         meetings = (meeting for term in self._terms_on(day) for meeting in term.unplaced_meetings(day))
-        return sorted(meetings, key=_by_time)
+        return sorted(meetings, key=_time_sort_key)
 
     def _terms_on(self, day: date) -> list[_TermSchedule]:
         if day not in self._terms_by_day:
@@ -181,7 +181,7 @@ class _TermSchedule:
         rows: set[int] = set()
         for position in positions:
             rows.update(mark // 2 for mark in term.given.get(position, ()))
-            rows.update(mark // 2 for _, mark in term.marks(position))
+            rows.update(mark // 2 for _, mark in term.reassignment_marks(position))
         history = self._history
         for row in rows:
             if row in history.versions or self._has_ended(row):
@@ -189,52 +189,52 @@ class _TermSchedule:
                 yield from (meeting for meeting in meetings if meeting.room and meeting.room.id in rooms)
             elif times := self._requested_times(history.hours(row), day):
                 # The common case, and much faster: the request still has the rooms that it was given.
-                for position in chain(*history.chosen(row)):
+                for position in chain(*history.proposed_rooms(row)):
                     if position in positions:
                         room = catalog.rooms[position]
-                        yield from (self._meeting(row, Occurrence(day, start, end), room) for start, end in times)
+                        yield from (self._build_meeting(row, Occurrence(day, start, end), room) for start, end in times)
 
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
         for row in self._history.versions:
             if self._history.term_of(row) == self.name and not self._has_ended(row):
-                yield from self._unplaced(row, day)
+                yield from self._unplaced_meetings_of(row, day)
 
     def meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
         history, has_ended = self._history, self._has_ended(row)
         placements = (history.past_placements if has_ended else history.placements)(row, self._seq)
-        for position, start, end in self._slots(placements, history.hours(row), day):
-            yield self._meeting(row, Occurrence(day, start, end), self.catalog.rooms[position])
+        for position, start, end in self._room_slots_on(placements, history.hours(row), day):
+            yield self._build_meeting(row, Occurrence(day, start, end), self.catalog.rooms[position])
         if row in history.versions and not has_ended:
-            yield from self._unplaced(row, day)
+            yield from self._unplaced_meetings_of(row, day)
             yield from self._former_meetings(row, day)
 
     def _has_ended(self, row: int) -> bool:
-        return bool(self._history.ending_at(row, self._seq))
+        return bool(self._history.ending_seq_at(row, self._seq))
 
-    def _slots(self, placements: Placements, hours: Hours, day: date) -> list[_Slot]:
+    def _room_slots_on(self, placements: Placements, hours: Hours, day: date) -> list[_Slot]:
         return [
             _Slot(position, start, end)
             for position, times, _ in placements
             for start, end in times_on(times, hours, self._calendar, day)
         ]
 
-    def _meeting(self, row: int, when: Occurrence, room: Room | None) -> ScheduledMeeting:
+    def _build_meeting(self, row: int, when: Occurrence, room: Room | None) -> ScheduledMeeting:
         history = self._history
         return ScheduledMeeting(
             *when,
             room=room,
             request=history.decided[row],
             program=history.program_of(row),
-            faculty=history.faculties[history.asker_of(row).faculty_id],
-            requirements=history.wish_of(row).fit or ANY,
+            faculty=history.faculties[history.requester_of(row).faculty_id],
+            requirements=history.parameters_of(row).fit or ANY,
             is_held=not 0 < history.answered[row] <= self._seq,
         )
 
-    def _unplaced(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
+    def _unplaced_meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
         hours = self._history.hours(row)
         times = unplaced_times(self._history.placements(row, self._seq), hours)
         for start, end in times_on(times, hours, self._calendar, day):
-            yield self._meeting(row, Occurrence(day, start, end), None)
+            yield self._build_meeting(row, Occurrence(day, start, end), None)
 
     def _former_meetings(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
         """Yield the meetings that a request had on a date before it was corrected, each with what became of it."""
@@ -243,15 +243,15 @@ class _TermSchedule:
         versions = self._history.versions[row]
         requirements = [self._history.wishes.values[version.wish].fit or ANY for version in versions]
         hours = [version.times for version in requirements]
-        seen = set(self._slots(versions[-1].placements, hours[-1], day))
+        seen = set(self._room_slots_on(versions[-1].placements, hours[-1], day))
         for index in reversed(range(len(versions) - 1)):
-            slots = self._slots(versions[index].placements, hours[index], day)
+            slots = self._room_slots_on(versions[index].placements, hours[index], day)
             for slot in slots:
-                if slot not in seen and (_is_single(requirements[index]) or self._needs_notice(row, slot, day)):
+                if slot not in seen and (_is_single_date(requirements[index]) or self._needs_notice(row, slot, day)):
                     when = Occurrence(day, slot.start, slot.end)
                     former_rooms = {other.position for other in slots if other.start == slot.start}
-                    change = self._change(row, when, hours[index:], former_rooms)
-                    yield self._meeting(row, when, self.catalog.rooms[slot.position])._replace(change=change)
+                    change = self._trace_meeting_change(row, when, hours[index:], former_rooms)
+                    yield self._build_meeting(row, when, self.catalog.rooms[slot.position])._replace(change=change)
             seen.update(slots)
 
     def _needs_notice(self, row: int, slot: _Slot, day: date) -> bool:
@@ -265,9 +265,11 @@ class _TermSchedule:
         is_closed = any(self.closures_of(self.catalog.bits[slot.position], day))
         first_week = -self._calendar.week_of(day) if is_closed else -NOTICE_WEEKS
         weeks = range(first_week, self._calendar.week_count - self._calendar.week_of(day) + 1)
-        return any(slot in self._slots(placements, hours, day + timedelta(weeks=week)) for week in weeks)
+        return any(slot in self._room_slots_on(placements, hours, day + timedelta(weeks=week)) for week in weeks)
 
-    def _change(self, row: int, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]) -> MeetingChange:
+    def _trace_meeting_change(
+        self, row: int, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]
+    ) -> MeetingChange:
         """Follow a meeting through the successive `hours` of its request to its current time and rooms."""
         current = when
         # A request for the whole week has no meetings that could be rescheduled.
@@ -283,7 +285,7 @@ class _TermSchedule:
                 current = same_day[0]
             else:
                 return MeetingChange(RESCHEDULED if gained else CANCELLED)
-        slots = self._slots(self._history.placements(row, self._seq), hours[-1], current.day)
+        slots = self._room_slots_on(self._history.placements(row, self._seq), hours[-1], current.day)
         positions = [slot.position for slot in slots if slot.start < current.end and current.start < slot.end]
         if current != when:
             return MeetingChange(RESCHEDULED, current, self.catalog.names(tuple(positions)))
@@ -300,11 +302,11 @@ def _occurrences(hours: Hours, calendar: TermCalendar | None) -> frozenset[Occur
     return frozenset(DatedTimes(Times.of(hours), hours, calendar).occurrences())
 
 
-def _is_single(requirements: Requirements) -> bool:
+def _is_single_date(requirements: Requirements) -> bool:
     if is_weekly(requirements.times):
         return False
     return bool(requirements.dates) or requirements.weeks.bit_count() == 1
 
 
-def _by_time(meeting: ScheduledMeeting) -> tuple[int, int, int]:
+def _time_sort_key(meeting: ScheduledMeeting) -> tuple[int, int, int]:
     return meeting.start, meeting.end, meeting.request

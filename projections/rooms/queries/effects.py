@@ -23,13 +23,13 @@ def effects_of_event(history: RequestHistory, seq: int, today: date | None = Non
 
 def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
     """Return a confirmed request as it was after event `seq`."""
-    parameters, released_times = history.wish_at(row, seq), NEVER
+    parameters, released_times = history.parameters_at(row, seq), NEVER
     term = history.terms[parameters.term]
-    if history.ending_at(row, seq):
+    if history.ending_seq_at(row, seq):
         release = history.dated_release_at(row, seq)
         released_times = Times.during(release.at if release else None)
     return Booking(
-        faculty_id=history.asker_of(row).faculty_id,
+        faculty_id=history.requester_of(row).faculty_id,
         transaction_id=history.transaction_id(row),
         program=history.program_of(row),
         requirements=parameters.fit or ANY,
@@ -42,20 +42,20 @@ def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
 
 def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> Booking:
     """Return the request with this number after event `seq`: by default now or, if its term is closed, at its end."""
-    row = history.rows_until(number) - 1
-    return booking_at(history, row, seq or history.terms[history.wish_of(row).term].last_seq or history.seq)
+    row = history.row_count_until(number) - 1
+    return booking_at(history, row, seq or history.terms[history.parameters_of(row).term].last_seq or history.seq)
 
 
 def current_booking(history: RequestHistory, faculty_id: int, transaction_id: str) -> tuple[str, Booking] | None:
     """Return the term and the state of a transaction, or None unless it is confirmed and has not been released."""
-    for row in history.rows_with(transaction_id):
-        if history.asker_of(row).faculty_id == faculty_id and RESULTS[history.result[row]] == CONFIRMED:
+    for row in history.rows_with_id(transaction_id):
+        if history.requester_of(row).faculty_id == faculty_id and RESULTS[history.result[row]] == CONFIRMED:
             return history.term_of(row), booking_at(history, row, history.seq)
     return None
 
 
 def _affected_rows(history: RequestHistory, seq: int) -> Iterable[int]:
-    note = history.note(seq)
+    note = history.event_summary(seq)
     if note is None:
         row = history.subjects[seq - 1]
         return [row] if KINDS[history.kinds[seq - 1]] in ("Released", "Reinstated") else []
@@ -68,5 +68,6 @@ def _affected_rows(history: RequestHistory, seq: int) -> Iterable[int]:
     return [
         row
         for row in rows
-        if 0 < history.answered[row] < seq and (not history.ending_at(row, seq) or history.dated_release_at(row, seq))
+        if 0 < history.answered[row] < seq
+        and (not history.ending_seq_at(row, seq) or history.dated_release_at(row, seq))
     ]

@@ -9,7 +9,7 @@ from functools import cache, cached_property
 
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
+from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.events import Corrected, TermDated
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 
@@ -27,7 +27,7 @@ class EventFilter:
         faculty_id: int | None = None,
     ) -> None:  # fmt: skip
         self._history, self._room, self._day, self._faculty_id = history, room, day, faculty_id
-        self._includes_day = cache(self._test_day)
+        self._includes_day = cache(self._times_include_day)
         self._positions: dict[str, set[int]] = {}
         """The catalog positions of the matching rooms, for each term that can match."""
         for name, term in history.terms.items():
@@ -37,7 +37,7 @@ class EventFilter:
 
     def matches(self, seq: int) -> bool:
         history = self._history
-        note = history.note(seq)
+        note = history.event_summary(seq)
         if note is None:
             return self._matches_request_event(seq)
         if note.type == Corrected.__name__:
@@ -81,7 +81,7 @@ class EventFilter:
         history = self._history
         if self._room is not None and row not in self._rows_of_room:
             return False
-        if self._faculty_id not in (None, history.asker_of(row).faculty_id):
+        if self._faculty_id not in (None, history.requester_of(row).faculty_id):
             return False
         return history.term_of(row) in self._positions
 
@@ -100,8 +100,8 @@ class EventFilter:
     def _matches_revision(self, row: int, seq: int) -> bool:
         history = self._history
         old_times, new_times = self._times_by_room(row, seq - 1), self._times_by_room(row, seq)
-        old_requirements, new_requirements = (history.wish_at(row, at).fit or ANY for at in (seq - 1, seq))
-        is_redescribed = self._description(old_requirements) != self._description(new_requirements)
+        old_requirements, new_requirements = (history.parameters_at(row, at).fit or ANY for at in (seq - 1, seq))
+        is_redescribed = self._correctable_values(old_requirements) != self._correctable_values(new_requirements)
         affects_all_meetings = is_redescribed or row in history.dismissed
         for position in old_times.keys() | new_times.keys():
             before, after = old_times.get(position, NEVER), new_times.get(position, NEVER)
@@ -110,7 +110,7 @@ class EventFilter:
                 return True
         return False
 
-    def _description(self, requirements: Requirements) -> tuple[object, ...]:
+    def _correctable_values(self, requirements: Requirements) -> tuple[object, ...]:
         """Return the values, other than rooms and times, that a correction can change for the selected meetings."""
         seats = requirements.seats if self._day is None else requirements.seats_on(self._day)
         return seats, requirements.details, requirements.also
@@ -118,7 +118,7 @@ class EventFilter:
     def _times_by_room(self, row: int, seq: int) -> dict[int | None, Times]:
         """Return a request's times in each matching room. Without a room filter, None has all of its times."""
         history = self._history
-        parameters = history.wish_at(row, seq)
+        parameters = history.parameters_at(row, seq)
         positions = self._positions[parameters.term]
         times_by_room: dict[int | None, Times] = {
             position: times for position, times, _ in history.placements(row, seq) if position in positions
@@ -128,7 +128,7 @@ class EventFilter:
         return times_by_room
 
     def _matches_times(self, row: int, seq: int, times: Times) -> bool:
-        parameters = self._history.wish_at(row, seq)
+        parameters = self._history.parameters_at(row, seq)
         return self._includes_day(parameters.term, times, is_weekly((parameters.fit or ANY).times))
 
     def _matches_closure(self, term: str, seq: int) -> bool:
@@ -139,11 +139,11 @@ class EventFilter:
             for change in self._history.terms[term].closure_changes
         )
 
-    def _test_day(self, term: str, times: Times, skips_breaks: bool) -> bool:
+    def _times_include_day(self, term: str, times: Times, skips_breaks: bool) -> bool:
         calendar = self._history.terms[term].calendar_at(self._history.seq)
         if self._day is None or calendar is None:
             return bool(times)
-        return occupied(calendar, times, skips_breaks).overlaps(calendar.days(self._day, self._day))
+        return times_within_term(calendar, times, skips_breaks).overlaps(calendar.days(self._day, self._day))
 
 
 def _overlapping_positions(term: TermRoomHistory, room: str | None) -> set[int]:

@@ -47,7 +47,7 @@ class EventLogReader:
         if not 1 <= seq <= history.seq:
             return None
         event_position = seq, history.epoch(seq), history.ts_us(seq)
-        if note := history.note(seq):
+        if note := history.event_summary(seq):
             return LogEvent(*event_position, note.type, note.actor, None, dict(note.body))
         kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
         return LogEvent(*event_position, kind, self._actor(kind, row, seq), history.decided[row], {})
@@ -80,7 +80,7 @@ class EventLogReader:
         """
         history = self._history
         for _, row, room, destination in (move for move in history.moves if move.seq == seq):
-            parameters, program = history.wish_of(row), history.program_of(row)
+            parameters, program = history.parameters_of(row), history.program_of(row)
             ids = history.terms[parameters.term].catalog.ids
             yield (
                 display_name(program, parameters.fit),
@@ -88,19 +88,19 @@ class EventLogReader:
                 None if destination is None else ids[destination],
             )
 
-    def moved(self, seq: int) -> Collection[int]:
+    def moved_requests(self, seq: int) -> Collection[int]:
         """Return the numbers of the requests whose rooms a correction changed, without duplicates."""
         history = self._history
         return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
 
-    def leader(self) -> Leader | None:
+    def current_primary(self) -> Leader | None:
         """Return the primary as of the latest event.
 
         `since_us` is when it became primary; later epochs that only add or remove in-sync backups do not reset it.
         """
         history = self._history
         for seq, epoch in reversed(history.epochs):
-            note = history.note(seq)
+            note = history.event_summary(seq)
             epoch_fields = {} if note is None else dict(note.body)
             if epoch_fields.get("cause") not in ("shrink", "grow"):
                 return Leader(str(epoch_fields.get("primary")), epoch, history.ts_us(seq))
@@ -131,5 +131,5 @@ class EventLogReader:
         if event_type == "Expired":
             return SYSTEM_ACTOR
         if event_type in ("Released", "Reinstated"):
-            return history.release(row, seq).actor
-        return faculty_actor(history.asker_of(row).faculty_id)
+            return history.release_record(row, seq).actor
+        return faculty_actor(history.requester_of(row).faculty_id)

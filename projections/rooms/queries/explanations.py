@@ -17,22 +17,29 @@ from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
-    do_meet,
-    in_weeks,
-    is_scheduled,
+    has_weeks_per_meeting,
+    hours_from_spans,
+    hours_overlap,
     meetings,
-    scheduled,
+    restrict_to_weeks,
     sorted_hours,
     spans_of,
     weeks_in,
 )
-from projections.rooms.domain.requested_dates import within
+from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements, section_name
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
 from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
-from projections.rooms.policies.best_fit import BY_FIT, available, choose, index_of, kept_away, suited
+from projections.rooms.policies.best_fit import (
+    BY_FIT,
+    available_rooms,
+    catalog_index,
+    choose_rooms,
+    reserved_for_others,
+    rooms_suitable_for,
+)
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.room_uses import RoomUse, occupant_times
 
@@ -66,7 +73,7 @@ class BlockingRequest(NamedTuple):
     term: str = ""
 
     @property
-    def called(self) -> str:
+    def display_label(self) -> str:
         """The section's display name, followed by its term if that is another."""
         name = section_name(self.program, self.group)
         return f"{name} ({self.term})" if self.term else name
@@ -79,7 +86,7 @@ class UnavailableRooms(NamedTuple):
     by: Sequence[BlockingRequest]
 
 
-def taken_for(
+def find_blocking_requests(
     past: RequestHistory,
     catalog: Catalog,
     holders: Sequence[OccupiedRoom],
@@ -103,11 +110,11 @@ def taken_for(
     wanted_times = requested_times(past.terms[wish.term].calendar_at(seq), requirements.times)
     for use in other_uses:
         if use.holder is not None:
-            blocker = _blocker_at(past, use.holder.row, within(use.times.spans, wanted_times))
+            blocker = _blocker_at(past, use.holder.row, spans_overlapping(use.times.spans, wanted_times))
             for position in positions_in(use.rooms):
                 occupants[position].append(blocker if use.term == wish.term else blocker._replace(term=use.term))
     rooms_by_occupants = defaultdict[tuple[BlockingRequest, ...], list[str]](list)
-    distinct_rooms = list(_non_overlapping(catalog, rooms, wish))
+    distinct_rooms = list(_non_overlapping_rooms(catalog, rooms, wish))
     for room in distinct_rooms[:shown_max]:
         blockers = {occupant: None for position in positions_in(catalog.bits[room]) for occupant in occupants[position]}
         rooms_by_occupants[tuple(blockers)].append(catalog.ids[room])
@@ -117,9 +124,9 @@ def taken_for(
     return groups, len(distinct_rooms[shown_max:])
 
 
-def _non_overlapping(catalog: Catalog, room_mask: int, parameters: RequestParameters) -> Iterator[int]:
+def _non_overlapping_rooms(catalog: Catalog, room_mask: int, parameters: RequestParameters) -> Iterator[int]:
     """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
-    index, used_space = index_of(catalog), 0
+    index, used_space = catalog_index(catalog), 0
     if not parameters.labs:
         room_mask &= ~index.labs
     preferred_kind = index.labs if not parameters.classrooms else 0
@@ -137,33 +144,43 @@ def _blocking_request(
     history: RequestHistory, holder: OccupiedRoom, requested_hours: Hours, seq: int
 ) -> BlockingRequest:
     """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
-    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
-    if is_scheduled(requirements.times):
+    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
+    if has_weeks_per_meeting(requirements.times):
         calendar = history.terms[history.term_of(row)].calendar_at(seq)
         dated_times = occupant_times(history, holder, seq, calendar)
         assert dated_times is not None
         conflicting_times = dated_times.times & requested_times(calendar, requested_hours)
-        return _blocker_at(history, row, within(spans_of(dated_times.hours), conflicting_times))
-    hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if do_meet(hours, requested_hours)]
+        return _blocker_at(history, row, spans_overlapping(spans_of(dated_times.hours), conflicting_times))
+    hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if hours_overlap(hours, requested_hours)]
     occupant_meetings = (
         meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))
     )
     conflicts = {
         meeting
         for meeting in occupant_meetings
-        if do_meet(meeting, requested_hours) and any(do_meet(meeting, hours) for hours in hours_in_room)
+        if hours_overlap(meeting, requested_hours) and any(hours_overlap(meeting, hours) for hours in hours_in_room)
     }
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
     return BlockingRequest(
-        history.decided[row], history.program_of(row), requirements.group, in_weeks(sorted_hours(conflicts), weeks)
+        history.decided[row],
+        history.program_of(row),
+        requirements.group,
+        restrict_to_weeks(sorted_hours(conflicts), weeks),
     )
 
 
 def _blocker_at(history: RequestHistory, row: int, spans: tuple[Span, ...]) -> BlockingRequest:
     weeks = {weeks for _, _, weeks in spans}
-    hours = in_weeks(sorted_hours(span[:2] for span in spans), *weeks) if len(weeks) == 1 else scheduled(spans, False)
+    hours = (
+        restrict_to_weeks(sorted_hours(span[:2] for span in spans), *weeks)
+        if len(weeks) == 1
+        else hours_from_spans(spans, False)
+    )
     return BlockingRequest(
-        history.decided[row], history.program_of(row), (history.wish_of(row).fit or ANY).group, hours if spans else ()
+        history.decided[row],
+        history.program_of(row),
+        (history.parameters_of(row).fit or ANY).group,
+        hours if spans else (),
     )
 
 
@@ -210,47 +227,47 @@ class ResultExplanation(NamedTuple):
     is_planned: bool = False
 
 
-def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
+def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
     """Explain the result of the request with this number. Raises KeyError if there is no such request."""
     row = chronicle.row_of(number)
     if row is None:
         raise KeyError(number)
-    parameters = chronicle.wish_at(row, number)
+    parameters = chronicle.parameters_at(row, number)
     if parameters.policy != BY_FIT.number:
         parameters = parameters._replace(fit=allocation_requirements(parameters.fit))
     requirements = parameters.fit or ANY
     hours = requirements.times
     term = chronicle.terms[parameters.term]
     catalog = term.catalog_at(number)
-    faculty_id = chronicle.asker_of(row).faculty_id
-    allowed_rooms = catalog.open_to(faculty_id)
+    faculty_id = chronicle.requester_of(row).faculty_id
+    allowed_rooms = catalog.rooms_open_to(faculty_id)
     occupancy = Occupancy(chronicle, term, number - 1)
-    granted_rooms = catalog.mask(chain.from_iterable(chronicle.chosen(row)))
+    granted_rooms = catalog.mask(chain.from_iterable(chronicle.proposed_rooms(row)))
     if any(use.rooms & granted_rooms for use in occupancy.conflicting_uses(hours)):
         occupancy.other_uses = []  # an older release decided without regard to other terms
-    vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_during(number - 1, hours))
+    vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_rooms_during(number - 1, hours))
     free_rooms = vacant_rooms & allowed_rooms
 
-    planned_selection = chronicle.chosen(row) if parameters.policy == PLANNED else None
+    planned_selection = chronicle.proposed_rooms(row) if parameters.policy == PLANNED else None
     selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
     if parameters.fit is not None:  # only a request with requirements can get a joined room
-        suitable_free = available(catalog, free_rooms, requirements)
-        suitable_vacant = available(catalog, vacant_rooms, requirements)
-        labs = index_of(catalog).labs
+        suitable_free = available_rooms(catalog, free_rooms, requirements)
+        suitable_vacant = available_rooms(catalog, vacant_rooms, requirements)
+        labs = catalog_index(catalog).labs
     reserved_rooms = 0
     if catalog.kept:
-        reserved_rooms = suitable_vacant & kept_away(catalog, faculty_id, parameters.labs, requirements)
+        reserved_rooms = suitable_vacant & reserved_for_others(catalog, faculty_id, parameters.labs, requirements)
 
     unavailable: Sequence[UnavailableRooms] = ()
     omitted_count = shared_count = 0
     if missing_count:
-        suitable_rooms = suited(catalog, requirements) & allowed_rooms
-        occupied_rooms = suitable_rooms & ~available(catalog, free_rooms, requirements)
-        listed_rooms = catalog.mask(islice(_non_overlapping(catalog, occupied_rooms, parameters), SHOWN_MAX))
-        occupants = list(occupancy.conflicting(hours, listed_rooms))
-        unavailable, omitted_count = taken_for(
+        suitable_rooms = rooms_suitable_for(catalog, requirements) & allowed_rooms
+        occupied_rooms = suitable_rooms & ~available_rooms(catalog, free_rooms, requirements)
+        listed_rooms = catalog.mask(islice(_non_overlapping_rooms(catalog, occupied_rooms, parameters), SHOWN_MAX))
+        occupants = list(occupancy.conflicting_occupants(hours, listed_rooms))
+        unavailable, omitted_count = find_blocking_requests(
             chronicle,
             catalog,
             occupants,
@@ -273,12 +290,12 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
         labs=len(selection.labs),
         mobile=len(selection.mobile),
         missing=missing_count,
-        building=_building(catalog, selection),
+        building=_common_building(catalog, selection),
         others=_concurrent_requests(chronicle, row, parameters.term, occupancy.waiting),
         fit=parameters.fit,
         shared=shared_count,
         kept=reserved_rooms.bit_count(),
-        kept_for=catalog.keepers(reserved_rooms),
+        kept_for=catalog.owning_faculties(reserved_rooms),
         taken=unavailable,
         taken_more=omitted_count,
         is_planned=planned_selection is not None,
@@ -293,7 +310,10 @@ def _rerun_policy(
     classrooms, labs = parameters.classrooms, parameters.labs
 
     def select(*, partial: bool) -> RoomSelection:
-        return choose(policy, catalog, free_rooms, classrooms, labs, partial=partial, fit=parameters.fit) or _NO_ROOMS
+        return (
+            choose_rooms(policy, catalog, free_rooms, classrooms, labs, partial=partial, fit=parameters.fit)
+            or _NO_ROOMS
+        )
 
     selection = planned_selection or select(partial=parameters.partial)
     # For a denied request, count the rooms that it would have received as a partial request.
@@ -312,7 +332,7 @@ def _result_code(selection: RoomSelection, missing_count: int) -> str:
     return MOBILE if selection.mobile else WHOLE
 
 
-def _building(catalog: Catalog, selection: RoomSelection) -> str | None:
+def _common_building(catalog: Catalog, selection: RoomSelection) -> str | None:
     buildings = {catalog.building_at[position] for rooms in selection for position in rooms}
     return catalog.buildings[buildings.pop()].name if len(buildings) == 1 else None
 

@@ -85,7 +85,7 @@ def import_of_event(history: RequestHistory, seq: int) -> str | None:
 def last_import(history: RequestHistory) -> str | None:
     """Return the id of the latest import that requested or changed anything, or None."""
     for seq, attribution in reversed(list(history.attributed_events())):
-        if attribution.import_id and ((note := history.note(seq)) is None or note.type == "Corrected"):
+        if attribution.import_id and ((note := history.event_summary(seq)) is None or note.type == "Corrected"):
             return attribution.import_id
     return None
 
@@ -96,7 +96,7 @@ def import_changes(history: RequestHistory, import_id: str) -> ImportChanges:
     rows = reader.affected_rows()
     if not rows:
         raise UndoRefused(f"the log has no change of an import with the id {import_id}")
-    term = history.terms[history.wish_of(rows[0]).term]
+    term = history.terms[history.parameters_of(rows[0]).term]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
     changes = [change for row in rows for change in reader.changes_of(row)]
@@ -117,9 +117,9 @@ class _ImportReader:
                 self._undo_seqs.add(seq)
         self._later_sections: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
-        for row in range(history.rows_until(min(self.seqs, default=history.seq)), len(history.decided)):
+        for row in range(history.row_count_until(min(self.seqs, default=history.seq)), len(history.decided)):
             if history.result_of(row) == CONFIRMED and history.decided[row] not in self.seqs:
-                self._later_sections.update(self._sections(row))
+                self._later_sections.update(self._section_keys(row))
 
     def affected_rows(self) -> list[int]:
         history = self._history
@@ -132,24 +132,24 @@ class _ImportReader:
     def changes_of(self, row: int) -> Iterator[ImportChange]:
         history = self._history
         if history.decided[row] in self.seqs:
-            yield from self._new_request(row)
+            yield from self._changes_for_new_request(row)
             return
         ended_seq = history.ended[row]
         if ended_seq in self.seqs:
-            is_booked_again = not self._later_sections.isdisjoint(self._sections(row))
+            is_booked_again = not self._later_sections.isdisjoint(self._section_keys(row))
             obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
-            yield self._change(UndoAction.REINSTATE, row, obstacle)._replace(released_seq=ended_seq)
+            yield self._build_change(UndoAction.REINSTATE, row, obstacle)._replace(released_seq=ended_seq)
         version_seqs = [version.seq for version in history.versions.get(row, ())]
         first_seq = next((seq for seq in version_seqs if seq in self.seqs), None)
         if first_seq is None or not self._undo_seqs.isdisjoint(version_seqs):
             return
         if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since(row):
-            yield self._change(UndoAction.REVERSE, row, Obstacle.CHANGED_SINCE)
+            yield self._build_change(UndoAction.REVERSE, row, Obstacle.CHANGED_SINCE)
             return
         amendment, moves = reversal_to(history, row, first_seq - 1)
         if amendment is not None or moves:
             current, former = history.placements(row, history.seq), history.placements(row, first_seq - 1)
-            change = self._change(UndoAction.REVERSE, row)
+            change = self._build_change(UndoAction.REVERSE, row)
             yield change._replace(amendment=amendment, moves=moves, current=current, former=former)
 
     def _is_changed_since(self, row: int) -> bool:
@@ -159,33 +159,33 @@ class _ImportReader:
         own_seqs = [seq for seq in (history.decided[row], *version_seqs) if seq in self.seqs]
         if any(own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs for seq in version_seqs):
             return True
-        if history.wish_at(row, own_seqs[-1]) != history.wish_of(row):
+        if history.parameters_at(row, own_seqs[-1]) != history.parameters_of(row):
             return True
         return set(history.placements(row, own_seqs[-1])) != set(history.placements(row, history.seq))
 
-    def _new_request(self, row: int) -> Iterator[ImportChange]:
+    def _changes_for_new_request(self, row: int) -> Iterator[ImportChange]:
         history = self._history
         result, ended_seq = RESULTS[history.result[row]], history.ended[row]
         if result == DENIED and row not in history.dismissed:
-            yield self._change(UndoAction.DISMISS, row)
+            yield self._build_change(UndoAction.DISMISS, row)
         if result not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
             return
         is_changed = ended_seq or self._is_changed_since(row)
-        change = self._change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_changed else None)
-        origin = Origin.from_stored((history.wish_at(row, 0).fit or ANY).origin)
+        change = self._build_change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_changed else None)
+        origin = Origin.from_stored((history.parameters_at(row, 0).fit or ANY).origin)
         # An origin names each earlier request by the event that confirmed it.
         confirmations = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
-        earlier_rows = [history.subjects[seq - 1] for seq in confirmations if history.note(seq) is None]
+        earlier_rows = [history.subjects[seq - 1] for seq in confirmations if history.event_summary(seq) is None]
         yield change._replace(replaces=tuple(history.decided[earlier_row] for earlier_row in earlier_rows))
 
-    def _change(self, action: UndoAction, row: int, obstacle: Obstacle | None = None) -> ImportChange:
+    def _build_change(self, action: UndoAction, row: int, obstacle: Obstacle | None = None) -> ImportChange:
         history = self._history
-        faculty_id, name = history.asker_of(row).faculty_id, " / ".join(names_of_row(history, row))
+        faculty_id, name = history.requester_of(row).faculty_id, " / ".join(names_of_row(history, row))
         return ImportChange(action, history.decided[row], faculty_id, history.transaction_id(row), name, obstacle)
 
-    def _sections(self, row: int) -> set[tuple[str, int, str, bool]]:
+    def _section_keys(self, row: int) -> set[tuple[str, int, str, bool]]:
         history = self._history
-        term, faculty_id = history.term_of(row), history.asker_of(row).faculty_id
+        term, faculty_id = history.term_of(row), history.requester_of(row).faculty_id
         # A section's exam is no new booking of its classes.
-        is_exam = 0 < (history.wish_at(row, 0).fit or ANY).weeks.bit_count() <= EXAM_WEEKS_MAX
+        is_exam = 0 < (history.parameters_at(row, 0).fit or ANY).weeks.bit_count() <= EXAM_WEEKS_MAX
         return {(term, faculty_id, name, is_exam) for name in names_of_row(history, row)}

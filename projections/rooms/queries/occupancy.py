@@ -43,14 +43,14 @@ class Occupancy:
         )
         for position in term.used_positions():
             bits = term.catalog.bits[position]
-            for mark in history.marks_in(term, position, seq):
+            for mark in history.occupant_marks(term, position, seq):
                 row = mark // 2
                 requirements = parameters[parameter_indexes[row]].fit
                 key = (position, row, None) if row in versions_by_row else requirements and requirements.times
                 if key in masks:
                     masks[key] |= bits
                 else:
-                    masks[key], examples[key] = bits, history.holder(position, mark, seq)
+                    masks[key], examples[key] = bits, history.occupant_of_mark(position, mark, seq)
                 if not 0 < answered_seqs[row] <= seq:
                     self.waiting.add(row)
         self.groups = [OccupantGroup(examples[key], room_mask) for key, room_mask in masks.items()]
@@ -73,13 +73,13 @@ class Occupancy:
         overlaps = cache(requested_times(self._term.calendar_at(self._seq), hours).overlaps)
         return [use for use in self.other_uses if overlaps(use.times)]
 
-    def conflicting(self, hours: Hours, rooms: int = -1) -> Iterable[OccupiedRoom]:
+    def conflicting_occupants(self, hours: Hours, rooms: int = -1) -> Iterable[OccupiedRoom]:
         """Yield the term's own occupants that conflict with a request for `hours` in any of the single `rooms`."""
         history, term, seq = self._history, self._term, self._seq
         rooms &= self.occupied_during(hours)
         positions = (position for position in term.used_positions() if term.catalog.bits[position] & rooms)
-        conflicts = history.conflict_test(seq, hours)
+        conflicts = history.conflict_predicate(seq, hours)
         for position in positions:
-            for mark in history.marks_in(term, position, seq):
+            for mark in history.occupant_marks(term, position, seq):
                 if conflicts(position, mark):
-                    yield history.holder(position, mark, seq)
+                    yield history.occupant_of_mark(position, mark, seq)

@@ -61,7 +61,7 @@ def overview_of(history: RequestHistory, term: str, today: date, minute: int = 0
 
 def empty_overview(term: str, availability: Availability, today: date) -> Overview:
     """Return the overview of a term without requests, such as a configured term that has not been opened."""
-    day = availability.on(nearest_day(availability.calendar, today))
+    day = availability.free_rooms_on(nearest_day(availability.calendar, today))
     return Overview(term, today, availability, day, PendingDecisions())
 
 

@@ -15,7 +15,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requested_dates import enrollments
+from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RESULTS, RequestHistory
@@ -101,10 +101,10 @@ def pending_decisions(
     query = PlacementQuery(history, term)
     candidates = [_denied_section(history, row, availability) for row in open_denials(history, term)]
     candidates += [_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
-    candidates += _collisions(history, term)
+    candidates += _cross_term_collisions(history, term)
     candidates += [
         pending_section
-        for section in query.over_capacity()
+        for section in query.over_capacity_sections()
         if (pending_section := _over_capacity_section(section, availability, remaining_times))
     ]
     upcoming_sections = (
@@ -116,7 +116,7 @@ def pending_decisions(
         if section.kind in (NO_ROOM, SOME_DATES) and not section.granted:
             first_day = first_remaining_day(section.when.hours, calendar, today, minute)
             free_mask = free_during(section.when.times & (calendar.days(first_day) if calendar else ALWAYS))
-            section = section._replace(free_rooms=_rooms_for(history, section, availability.catalog, free_mask))
+            section = section._replace(free_rooms=_choose_free_rooms(history, section, availability.catalog, free_mask))
         sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))
     sections.sort(
         key=lambda pending_section: (
@@ -126,20 +126,26 @@ def pending_decisions(
             pending_section.request,
         )
     )
-    return PendingDecisions(tuple(sections), tuple(_closures(query, today, remaining_times)))
+    return PendingDecisions(tuple(sections), tuple(_pending_closures(query, today, remaining_times)))
 
 
-def _rooms_for(history: RequestHistory, section: PendingSection, catalog: Catalog, free_mask: int) -> tuple[str, ...]:
+def _choose_free_rooms(
+    history: RequestHistory, section: PendingSection, catalog: Catalog, free_mask: int
+) -> tuple[str, ...]:
     """Return the rooms that a section would get among the free ones, or none."""
-    parameters = history.wish_of(history.rows_until(section.request) - 1)
-    free_mask &= catalog.open_to(section.faculty_id)
+    parameters = history.parameters_of(history.row_count_until(section.request) - 1)
+    free_mask &= catalog.rooms_open_to(section.faculty_id)
     selection = best_fit(catalog, free_mask, parameters.classrooms, parameters.labs, False, section.fit)
     return tuple(catalog.ids[position] for positions in selection or () for position in positions)
 
 
 def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> DatedTimes:
     """Drop past dates, unless the times cover the whole term and are therefore shown without dates."""
-    return dated_times if dated_times.is_whole else dated_times._replace(stored=dated_times.stored & remaining_times)
+    return (
+        dated_times
+        if dated_times.covers_all_times
+        else dated_times._replace(stored=dated_times.stored & remaining_times)
+    )
 
 
 def open_denials(history: RequestHistory, term: str) -> list[int]:
@@ -151,10 +157,10 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     denials = defaultdict[tuple[int, str, int, bool], list[int]](list)
     replaced_seqs = set[int]()
     for row in _rows_that_may_replace_denials(history, term):
-        result, parameters = history.result[row], history.wish_at(row, 0)
+        result, parameters = history.result[row], history.parameters_at(row, 0)
         if (result != _DENIED and result not in _GRANTED_RESULTS) or history.is_undone(row):
             continue
-        requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
+        requirements, faculty_id = parameters.fit or ANY, history.requester_of(row).faculty_id
         if origin := Origin.from_stored(requirements.origin):
             replaced_seqs.update(origin.replaces)
         # A later request for a list of dates leaves out those that are over, so only the last week counts.
@@ -175,7 +181,7 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program and section, followed by the names of cross-listed sections."""
-    requirements = history.wish_at(row, 0).fit or ANY
+    requirements = history.parameters_at(row, 0).fit or ANY
     return section_name(history.program_of(row), requirements.group), *requirements.also
 
 
@@ -186,10 +192,11 @@ def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int)
     recorded an origin, that names the requests at other times that it replaces.
     """
     times = {
-        request_row: Times.of((history.wish_at(request_row, 0).fit or ANY).times) for request_row in (*denials, row)
+        request_row: Times.of((history.parameters_at(request_row, 0).fit or ANY).times)
+        for request_row in (*denials, row)
     }
     overlapping_denials = [denial for denial in denials if times[denial].overlaps(times[row])]
-    if (history.wish_at(row, 0).fit or ANY).origin:
+    if (history.parameters_at(row, 0).fit or ANY).origin:
         return overlapping_denials
     return overlapping_denials or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
 
@@ -203,7 +210,7 @@ def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int
 
 def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[int]:
     """Yield a term's rows from its first denial on, if their program's name lets them replace a denial."""
-    first_denial = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
+    first_denial = history.result.find(_DENIED, history.row_count_until(history.terms[term].opened_seq))
     if first_denial < 0:
         return iter(())
     rows = [row for row in history.rows_of_term(term) if row >= first_denial]
@@ -227,9 +234,9 @@ def _pending_row(history: RequestHistory, row: int, kind: str, dated_times: Date
         kind=kind,
         request=history.decided[row],
         transaction_id=history.transaction_id(row),
-        faculty_id=history.asker_of(row).faculty_id,
+        faculty_id=history.requester_of(row).faculty_id,
         name=names_of_row(history, row)[0],
-        fit=history.wish_of(row).fit or ANY,
+        fit=history.parameters_of(row).fit or ANY,
         when=dated_times,
     )
 
@@ -240,7 +247,7 @@ def _denied_section(history: RequestHistory, row: int, availability: Availabilit
     return section._replace(is_denied=True, is_unsatisfiable=row in history.unsatisfiable)
 
 
-def _collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
+def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
     """Yield a row for each of the term's sections and each use of its room by another term at the same time."""
     term_history, uses_by_room = history.terms[term], defaultdict[int, list[RoomUse]](list)
     for use in uses_in_other_terms(history, term_history, history.seq):
@@ -285,7 +292,7 @@ def _over_capacity_section(
     for room in sorted(section.over_capacity, key=lambda candidate: candidate.seats):
         dated_times = dates_by_room[room.id]
         too_large = [
-            (seats, times) for seats, times in enrollments(section.fit, dated_times.stored, dated_times.calendar)
+            (seats, times) for seats, times in times_by_enrollment(section.fit, dated_times.stored, dated_times.calendar)
             if seats > room.seats and dated_times._replace(stored=times).times.overlaps(remaining_times)
         ]  # fmt: skip
         if too_large:
@@ -296,12 +303,14 @@ def _over_capacity_section(
     requirements = section.fit._replace(seats=max(seats for seats, _ in too_large))
     free_mask = availability.free_during(dated_times.times & remaining_times) | catalog.bits[catalog.ids.index(room.id)]
     labs = int(room.kind == LAB)
-    selection = best_fit(catalog, free_mask & catalog.open_to(section.faculty_id), 1 - labs, labs, False, requirements)
+    selection = best_fit(
+        catalog, free_mask & catalog.rooms_open_to(section.faculty_id), 1 - labs, labs, False, requirements
+    )
     larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
     return _pending_section(OVER_CAPACITY, section, dated_times)._replace(fit=requirements, room=room, larger=larger)
 
 
-def _closures(query: PlacementQuery, today: date, remaining_times: Times) -> Iterator[PendingClosure]:
+def _pending_closures(query: PlacementQuery, today: date, remaining_times: Times) -> Iterator[PendingClosure]:
     rooms_by_closure: defaultdict[tuple[DatedTimes, str], list[str]] = defaultdict(list)
     for room, dated_times, _, reason in query.closures(today):
         if dated_times.times.overlaps(remaining_times):

@@ -29,7 +29,7 @@ def events_of_person(history: RequestHistory, name: str) -> set[int]:
 
 def requests_of_events(history: RequestHistory, seqs: Collection[int]) -> set[int]:
     """Return the numbers of the requests that these events decided, answered, changed or released."""
-    rows = {history.subjects[seq - 1] for seq in seqs if history.note(seq) is None}
+    rows = {history.subjects[seq - 1] for seq in seqs if history.event_summary(seq) is None}
     for row, versions in history.versions.items():
         if any(version.seq in seqs for version in versions):
             rows.add(row)

@@ -12,7 +12,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement, times_on
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
-from projections.rooms.domain.placements import coverage, unplaced_times, whole_meetings
+from projections.rooms.domain.placements import times_by_overlap_count, unplaced_times, whole_meetings
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 class PlacedSection(NamedTuple):
     """A confirmed request with its current requirements and placements. Tables, pages and feeds all show this.
 
-    request         the request's number (see `RequestQuery.story`)
+    request         the request's number (see `RequestQuery.lifecycle_of`)
     unplaced        when it has no room, or fewer than at other times; None if that is never
     over_capacity   its rooms that have fewer seats than it needs on some of its dates there
     revisions       the events that changed its rooms, enrollment, times or details
@@ -65,7 +65,7 @@ class PlacedSection(NamedTuple):
         return self.details.get("title", "")
 
     @property
-    def when(self) -> DatedTimes:
+    def meeting_times(self) -> DatedTimes:
         """All of its meetings, whichever room they have."""
         part = self.placements[0].when if self.placements else self.unplaced
         hours = self.fit.times if part is None else part.hours
@@ -73,7 +73,7 @@ class PlacedSection(NamedTuple):
 
     def from_day(self, today: date | None) -> PlacedSection:
         """Describe the section from `today` on (see `queries.upcoming`). One that is over stays as it is."""
-        if today is None or upcoming_times(self.when, self.fit, today) is None:
+        if today is None or upcoming_times(self.meeting_times, self.fit, today) is None:
             return self
         placements = upcoming_placements(self.placements, self.fit, today)
         rooms = {placement.room for placement in placements}
@@ -151,28 +151,31 @@ class PlacementQuery:
         """The released requests that keep the rooms of their past meetings, with only those meetings placed."""
         history = self._history
         rows = (row for row in sorted(history.dated_releases) if history.term_of(row) == self._term.name)
-        return [self._section(row) for row in rows if history.past_placements(row, self._seq)]
+        return [self._build_section(row) for row in rows if history.past_placements(row, self._seq)]
 
     def section(self, request: int, /) -> PlacedSection | None:
         """Return the section with this request number, or None if it is not confirmed in this term."""
-        return self._by_request.get(request)
+        return self._sections_by_request.get(request)
 
-    def unplaced(self) -> list[PlacedSection]:
+    def unplaced_sections(self) -> list[PlacedSection]:
         """Return the sections that lack a room on some or all dates."""
         return [section for section in self._corrected_sections if section.unplaced is not None]
 
     def shortages(self) -> Iterator[RoomShortage]:
         """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
         for section in self._corrected_sections:
-            grant = sum(map(len, self._history.chosen(self._history.rows_until(section.request) - 1)))
-            levels, hours = coverage(placement.when.stored for placement in section.placements), section.fit.times
+            grant = sum(map(len, self._history.proposed_rooms(self._history.row_count_until(section.request) - 1)))
+            levels, hours = (
+                times_by_overlap_count(placement.when.stored for placement in section.placements),
+                section.fit.times,
+            )
             complete_times = levels[grant - 1] if len(levels) >= grant else NEVER
             # `section.when` has no calendar if the section has neither a room nor a meeting.
             dated_times = DatedTimes(Times.of(hours) - complete_times, hours, self.calendar)
             if dated_times.times:
                 yield RoomShortage(section, dated_times, grant)
 
-    def over_capacity(self) -> list[PlacedSection]:
+    def over_capacity_sections(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
         parameters, parameter_indexes, rows = self._history.wishes.values, self._history.wish, set[int]()
         for room, marks in (
@@ -195,15 +198,15 @@ class PlacementQuery:
         With `today`, closures that are over and their reasons are left out. The times are always exact.
         """
         closures = []
-        for room, closings in sorted(self._closings().items()):
+        for room, closings in sorted(self._closure_times_by_event().items()):
             dated_times = DatedTimes(union(closings.values()), (), self.calendar)
             parts = ((seq, dated_times._replace(stored=times)) for seq, times in closings.items())
             if seqs := [seq for seq, part in parts if part.times and upcoming_times(part, ANY, today)]:
-                reasons = dict.fromkeys(map(self._reason, seqs))
+                reasons = dict.fromkeys(map(self._correction_reason, seqs))
                 closures.append(RoomClosure(self._catalog.ids[room], dated_times, seqs[-1], "; ".join(reasons)))
         return closures
 
-    def _closings(self) -> dict[int, dict[int, Times]]:
+    def _closure_times_by_event(self) -> dict[int, dict[int, Times]]:
         """Return the times at which each room is closed, divided among the events that account for them."""
         added_closures: dict[int, dict[int, Times]] = {}
         scopes: dict[tuple[int, int], Times] = {}
@@ -222,8 +225,8 @@ class PlacementQuery:
                 unexplained -= scopes[room, seq]
         return added_closures
 
-    def _reason(self, seq: int) -> str:
-        note = self._history.note(seq)
+    def _correction_reason(self, seq: int) -> str:
+        note = self._history.event_summary(seq)
         assert note is not None, "a correction is stored as a note"
         return str(dict(note.body)["reason"])
 
@@ -241,7 +244,7 @@ class PlacementQuery:
             return []
         first, last = first or calendar.first, last or calendar.last
         calendar.times(first, last)  # refuses days outside the term
-        return _meetings_on(sections, _days(first, last))
+        return _meetings_on(sections, _days_between(first, last))
 
     def meetings_in(self, room: str, first: date, last: date) -> list[DatedMeeting]:
         """Return the meetings that occupy any part of a room on these dates. This reads only that room's sections.
@@ -254,7 +257,7 @@ class PlacementQuery:
         rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & room_mask}
         proposal_marks = [mark for position in rooms.values() for mark in term.given.get(position, ())]
         sections = self._confirmed_sections(
-            [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.marks(position))]
+            [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.reassignment_marks(position))]
         )
         sections += [
             section
@@ -263,7 +266,9 @@ class PlacementQuery:
         ]
         if self.calendar is not None:
             first, last = max(first, self.calendar.first), min(last, self.calendar.last)
-        room_meetings = (meeting for meeting in _meetings_on(sections, _days(first, last)) if meeting.room in rooms)
+        room_meetings = (
+            meeting for meeting in _meetings_on(sections, _days_between(first, last)) if meeting.room in rooms
+        )
         # A section may have several parts of a joined room.
         return list({(*meeting[:3], meeting.section.request): meeting for meeting in room_meetings}.values())
 
@@ -283,7 +288,7 @@ class PlacementQuery:
         ]
 
     @cached_property
-    def _by_request(self) -> dict[int, PlacedSection]:
+    def _sections_by_request(self) -> dict[int, PlacedSection]:
         return {section.request: section for section in self.sections}
 
     @cached_property
@@ -296,11 +301,11 @@ class PlacementQuery:
     def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:
         history, seq = self._history, self._seq
         answered_rows = (row for row in sorted({mark // 2 for mark in marks}) if 0 < history.answered[row] <= seq)
-        return [self._section(row) for row in answered_rows if not history.ending_at(row, seq)]
+        return [self._build_section(row) for row in answered_rows if not history.ending_seq_at(row, seq)]
 
-    def _section(self, row: int) -> PlacedSection:
+    def _build_section(self, row: int) -> PlacedSection:
         history, seq, rooms = self._history, self._seq, self._catalog.rooms
-        requirements, placements = history.wish_at(row, seq).fit or ANY, history.placements(row, seq)
+        requirements, placements = history.parameters_at(row, seq).fit or ANY, history.placements(row, seq)
         hours = requirements.times
         revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
         unplaced_dates = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
@@ -318,14 +323,14 @@ class PlacementQuery:
         return PlacedSection(
             request=history.decided[row],
             transaction_id=history.transaction_id(row),
-            faculty_id=history.asker_of(row).faculty_id,
+            faculty_id=history.requester_of(row).faculty_id,
             program=history.program_of(row),
             fit=requirements,
             placements=room_placements,
             unplaced=unplaced_dates if unplaced_dates and unplaced_dates.times else None,
             over_capacity=too_small,
             revisions=revisions,
-            released_seq=history.ending_at(row, seq) if past_placements else 0,
+            released_seq=history.ending_seq_at(row, seq) if past_placements else 0,
         )
 
 
@@ -340,7 +345,7 @@ def occupants_of(sections: Iterable[PlacedSection], rooms: Container[str], scope
                     yield Occupant(section, room, dated_times._replace(stored=times))
 
 
-def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:
+def _time_sort_key(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:
     return meeting.day, meeting.start, meeting.end, meeting.section.request, meeting.room or ""
 
 
@@ -350,8 +355,8 @@ def _meetings_on(sections: Iterable[PlacedSection], days: Sequence[date]) -> lis
         unplaced = [] if section.unplaced is None else [(None, section.unplaced)]
         for (room, dated_times), day in product((*section.placements, *unplaced), days):
             meetings += (DatedMeeting(day, start, end, room, section) for start, end in times_on(*dated_times, day))
-    return sorted(meetings, key=_by_time)
+    return sorted(meetings, key=_time_sort_key)
 
 
-def _days(first: date, last: date) -> list[date]:
+def _days_between(first: date, last: date) -> list[date]:
     return [first + timedelta(offset) for offset in range((last - first).days + 1)]

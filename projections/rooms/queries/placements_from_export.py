@@ -12,9 +12,9 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
     hour_texts,
-    hours_of,
+    parse_meeting_times,
+    parse_week_ranges,
     week_texts,
-    weeks_of,
 )
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placement, Placements
@@ -31,20 +31,20 @@ class ExportedPlacements:
     """The rooms and the calendar of one term, as far as placements depend on them."""
 
     def __init__(self, rooms: Sequence[_Body]) -> None:
-        self._kinds: dict[str, str] = {}
+        self._room_kinds: dict[str, str] = {}
         self._calendar: TermCalendar | None = None
         self._requirements: dict[tuple[int, Any], Requirements] = {}
-        self.relist(rooms, {})
+        self.replace_catalog(rooms, {})
 
-    def relist(self, rooms: Sequence[_Body], renamed: Mapping[str, str]) -> None:
+    def replace_catalog(self, rooms: Sequence[_Body], renamed: Mapping[str, str]) -> None:
         listed_kinds = {room["id"]: room["kind"] for room in rooms}
-        self._kinds = listed_kinds | {
-            room: kind for room, kind in self._kinds.items() if room not in {*listed_kinds, *renamed}
+        self._room_kinds = listed_kinds | {
+            room: kind for room, kind in self._room_kinds.items() if room not in {*listed_kinds, *renamed}
         }
 
     def confirm(self, proposal: _Body) -> Requirements:
         """Record and return the requirements of a confirmed request, given the body of its `Reserved` event."""
-        requirements = self._requirements[_key(proposal)] = Requirements(**_requirement_values(proposal))
+        requirements = self._requirements[_transaction_key(proposal)] = Requirements(**_requirement_values(proposal))
         return requirements
 
     def set_dates(self, body: _Body, allocations: Iterable[Allocation]) -> None:
@@ -60,24 +60,28 @@ class ExportedPlacements:
         return self._requirements[transaction].is_cancelled
 
     @staticmethod
-    def is_needed(body: _Body, active: _Active) -> bool:
+    def needs_placements(body: _Body, active: _Active) -> bool:
         """Return whether a correction does more than replace rooms for all meetings."""
         return "at" in body or "amendments" in body or any(
-            change["room"] is None or "hours" in change or "weeks" in change or active[_key(change)].placements
+            change["room"] is None or "hours" in change or "weeks" in change or active[_transaction_key(change)].placements
             for change in body["changes"]
         )  # fmt: skip
 
     def correct(self, body: _Body, active: _Active, ts_us: int) -> None:
-        ids = list(self._kinds)
+        ids = list(self._room_kinds)
         index = {room: position for position, room in enumerate(ids)}
         changes = tuple(
             PlacementMoved(
-                *_key(change), index.get(change["room"]), index.get(change["to"]), *_period(change), "as_lab" in change
+                *_transaction_key(change),
+                index.get(change["room"]),
+                index.get(change["to"]),
+                *_parse_period(change),
+                "as_lab" in change,
             )
             for change in body["changes"]
         )
-        at = tuple(map(_period, body["at"])) if "at" in body else None
-        amendments = tuple(map(_amended, body.get("amendments", ())))
+        at = tuple(map(_parse_period, body["at"])) if "at" in body else None
+        amendments = tuple(map(_parse_amendment, body.get("amendments", ())))
         event = Corrected(number=0, changes=changes, closed=(), reopened=(), reason="", at=at, amendments=amendments)
         for key, (requirements, placements, _) in allocations_after(
             event, lambda key: (self._requirements[key], _placements(active[key], self._requirements[key], index))
@@ -89,8 +93,8 @@ class ExportedPlacements:
             )
             as_labs = [ids[placement.room] for placement in placements if placement.as_lab]
             allocation.classrooms = [ids[placement.room] for placement in placements if not placement.as_lab]
-            allocation.labs = [room for room in as_labs if self._kinds[room] == LAB]
-            allocation.mobile = [room for room in as_labs if self._kinds[room] != LAB]
+            allocation.labs = [room for room in as_labs if self._room_kinds[room] == LAB]
+            allocation.mobile = [room for room in as_labs if self._room_kinds[room] != LAB]
             is_split = any(placement.times != Times.of(requirements.times) for placement in placements)
             room_placements = (
                 RoomPlacement(ids[placement.room], DatedTimes(placement.times, requirements.times, self._calendar))
@@ -99,39 +103,39 @@ class ExportedPlacements:
             allocation.placements, allocation.corrected = tuple(room_placements) if is_split else (), ts_us
 
 
-def _key(body: _Body) -> tuple[int, str]:
+def _transaction_key(body: _Body) -> tuple[int, str]:
     return body["faculty_id"], body["transaction_id"]
 
 
-def _period(body: _Body) -> tuple[Hours, Weeks]:
-    return hours_of(body.get("hours", ())), weeks_of(body.get("weeks", ()))
+def _parse_period(body: _Body) -> tuple[Hours, Weeks]:
+    return parse_meeting_times(body.get("hours", ())), parse_week_ranges(body.get("weeks", ()))
 
 
-def _amended(body: _Body) -> Amended:
+def _parse_amendment(body: _Body) -> Amended:
     values = _requirement_values(body)
     seats, hours, weeks = (values.pop(name) for name in ("seats", "hours", "weeks"))
-    return Amended(*_key(body), seats, hours, weeks, tuple(values.items()))
+    return Amended(*_transaction_key(body), seats, hours, weeks, tuple(values.items()))
 
 
 def _requirement_values(body: _Body) -> dict[str, Any]:
-    """Reverse `Requirements.told` for the fields that a body has. An empty value means the default."""
+    """Reverse `Requirements.to_message_fields` for the fields that a body has. An empty value means the default."""
     return {
-        name: _PARSERS.get(name, _frozen)(value) if value else Requirements._field_defaults[name]
+        name: _PARSERS.get(name, _to_tuples)(value) if value else Requirements._field_defaults[name]
         for name, value in body.items()
         if name in Requirements._fields
     }
 
 
-def _frozen(value: Any) -> Any:
+def _to_tuples(value: Any) -> Any:
     """Convert JSON arrays, and objects as their pairs, to tuples."""
     if isinstance(value, dict):
         return tuple(value.items())
-    return tuple(map(_frozen, value)) if isinstance(value, list | tuple) else value
+    return tuple(map(_to_tuples, value)) if isinstance(value, list | tuple) else value
 
 
 _PARSERS: Final[Mapping[str, Callable[[Any], Any]]] = {
-    "hours": hours_of,
-    "weeks": weeks_of,
+    "hours": parse_meeting_times,
+    "weeks": parse_week_ranges,
     "schedule": lambda texts: tuple(map(parse_span, texts)),
     "dates": lambda texts: tuple(map(parse_dated_span, texts)),
 }

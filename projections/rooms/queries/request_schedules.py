@@ -29,7 +29,7 @@ class Schedule(NamedTuple):
     @property
     def is_split(self) -> bool:
         """Whether it has any room for only some of its meetings."""
-        return not all(placement.when.is_whole for placement in self.placements)
+        return not all(placement.when.covers_all_times for placement in self.placements)
 
 
 class DatedMove(NamedTuple):
@@ -77,8 +77,8 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
     With `today`, a request that still has meetings is described from that day on (see `queries.upcoming`).
     """
-    row, seq = _row(history, request), history.seq if seq is None else seq
-    parameters = history.wish_at(row, seq)
+    row, seq = _row_of_request(history, request), history.seq if seq is None else seq
+    parameters = history.parameters_at(row, seq)
     term, requirements = history.terms[parameters.term], parameters.fit or ANY
     hours = requirements.times
     calendar, placements = term.calendar_at(seq), history.placements(row, seq)
@@ -100,7 +100,7 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
 def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacement]:
     """Return the rooms that a released request keeps for the meetings before its release."""
-    row = _row(history, request)
+    row = _row_of_request(history, request)
     term, hours = history.terms[history.term_of(row)], history.hours(row)
     return [
         RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, term.calendar_at(history.seq)))
@@ -110,8 +110,8 @@ def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacem
 
 def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
     """Return the corrections that moved or amended a request, oldest first."""
-    row = _row(history, request)
-    return [_revision(history, row, version.seq) for version in history.versions.get(row, ())[1:]]
+    row = _row_of_request(history, request)
+    return [_build_revision(history, row, version.seq) for version in history.versions.get(row, ())[1:]]
 
 
 def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
@@ -120,7 +120,7 @@ def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
     revised_rows = [
         row for row, versions in history.versions.items() if any(version.seq == seq for version in versions[1:])
     ]
-    return [_revision(history, row, seq) for row in dict.fromkeys((*moved_rows, *revised_rows))]
+    return [_build_revision(history, row, seq) for row in dict.fromkeys((*moved_rows, *revised_rows))]
 
 
 def bookings_of(
@@ -177,15 +177,15 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
                 )
 
 
-def _row(history: RequestHistory, request: int) -> int:
+def _row_of_request(history: RequestHistory, request: int) -> int:
     row = history.row_of(request)
     if row is None:
         raise KeyError(request)
     return row
 
 
-def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
-    note, request = history.note(seq), history.decided[row]
+def _build_revision(history: RequestHistory, row: int, seq: int) -> Revision:
+    note, request = history.event_summary(seq), history.decided[row]
     assert note is not None, "a correction is stored as a note"
     ids = history.terms[history.term_of(row)].catalog.ids
     previous_schedule, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
@@ -212,7 +212,9 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
                 result.when._replace(stored=times or gained_times or vacated_times or result.when.stored),
             )
         )
-    old_requirements, new_requirements = (history.wish_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq))
+    old_requirements, new_requirements = (
+        history.parameters_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq)
+    )
     return Revision(
         request=request,
         seq=seq,

@@ -94,7 +94,7 @@ class RequestLifecycle(NamedTuple):
         return self.result == RELEASED and self.ended is None
 
     @property
-    def called(self) -> str:
+    def display_label(self) -> str:
         """The display name: the program, followed by its section if it has one (`Física 02`)."""
         return display_name(self.program, self.fit)
 
@@ -105,7 +105,7 @@ class RequestLifecycle(NamedTuple):
     @property
     def names(self) -> tuple[str, ...]:
         """The display name, followed by the names of cross-listed sections."""
-        return self.called, *self.requirements.also
+        return self.display_label, *self.requirements.also
 
     @property
     def group(self) -> str:
@@ -135,20 +135,20 @@ class RequestQuery:
     def __init__(self, chronicle: RequestHistory) -> None:
         self._history = chronicle
 
-    def story(self, number: int, today: date | None = None) -> RequestLifecycle | None:
+    def lifecycle_of(self, number: int, today: date | None = None) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
         row = self._history.row_of(number)
         return None if row is None else self._lifecycle(row, today)
 
-    def with_id(self, transaction_id: str, today: date | None = None) -> Sequence[RequestLifecycle]:
+    def find_by_id(self, transaction_id: str, today: date | None = None) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
-        return [self._lifecycle(row, today) for row in self._history.rows_with(transaction_id)]
+        return [self._lifecycle(row, today) for row in self._history.rows_with_id(transaction_id)]
 
-    def with_ids(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
+    def numbers_by_id(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
         """Return the number of the first request with each of these ids, by faculty id and transaction id."""
         history = self._history
         return {
-            (history.asker_of(row).faculty_id, transaction_id): history.decided[row]
+            (history.requester_of(row).faculty_id, transaction_id): history.decided[row]
             for transaction_id, rows in history.rows_by_id(transaction_ids).items() for row in reversed(rows)
         }  # fmt: skip
 
@@ -171,13 +171,13 @@ class RequestQuery:
         before    only requests with a smaller number
         """
         history = self._history
-        rows = history.rows_until(history.seq if before is None else before - 1)
+        rows = history.row_count_until(history.seq if before is None else before - 1)
         matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
         if text:
-            matching_rows = filter(self._text_test(fold_for_search(text)), matching_rows)
+            matching_rows = filter(self._text_predicate(fold_for_search(text)), matching_rows)
         return [self._lifecycle(row, today) for row in islice(matching_rows, limit)]
 
-    def _text_test(self, search_text: str) -> Callable[[int], bool]:
+    def _text_predicate(self, search_text: str) -> Callable[[int], bool]:
         """Return a test of whether a row's names or details contain a text."""
         history = self._history
 
@@ -218,16 +218,16 @@ class RequestQuery:
             is_wanted_faculty = faculty_ids is None or history.askers.values[requester].faculty_id in faculty_ids
             if not is_wanted_faculty or term not in (None, history.term_of(row)):
                 continue
-            requirements = history.wish_of(row).fit or ANY
+            requirements = history.parameters_of(row).fit or ANY
             if not search_text or is_named(requester, requirements.group, requirements.also):
                 yield row
 
     def _lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
         history = self._history
         requester, parameters, selection, program = (
-            history.asker_of(row),
-            history.wish_of(row),
-            history.chosen(row),
+            history.requester_of(row),
+            history.parameters_of(row),
+            history.proposed_rooms(row),
             history.program_of(row),
         )
         names = history.terms[parameters.term].catalog.names
@@ -267,7 +267,7 @@ class RequestQuery:
         history = self._history
         ids = history.terms[history.term_of(row)].catalog.ids
         for seq, _, room, destination in (move for move in history.moves if move.row == row):
-            note = history.note(seq)
+            note = history.event_summary(seq)
             assert note is not None, "a correction is stored as a note"
             room_id, to_id = "" if room is None else ids[room], None if destination is None else ids[destination]
             yield CorrectionEvent(*self._event_time(seq), note.actor, dict(note.body)["reason"], room_id, to_id)
@@ -279,7 +279,7 @@ class RequestQuery:
         history = self._history
         end_time = self._event_time(history.ended[row])
         if RESULTS[history.result[row]] == RELEASED:
-            return EndEvent(*end_time, *history.release(row))
-        closing_event = history.note(end_time.seq)
+            return EndEvent(*end_time, *history.release_record(row))
+        closing_event = history.event_summary(end_time.seq)
         assert closing_event is not None, "an allocation ends with a release or with its term"
         return EndEvent(*end_time, closing_event.actor, None)

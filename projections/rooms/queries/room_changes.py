@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.domain.shared_rooms import same_rooms
+from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.history.store import NOTE, RequestHistory
 from projections.rooms.queries.room_uses import overlapping_terms
 
@@ -29,7 +29,7 @@ class RoomChanges:
         self._changed_seq: dict[str, dict[str, int]] = {}
         """The last event that affected each room, by term and room id, if it came after `_complete_after_seq`."""
 
-    def since(self, seq: int, term: str, among: Iterable[str] | None = None) -> set[str] | None:
+    def changed_since(self, seq: int, term: str, among: Iterable[str] | None = None) -> set[str] | None:
         """Return which rooms of a term, or `among` the given ones, changed after event `seq`; None if any may have."""
         self._read_new_events()
         if seq < self._complete_after_seq:
@@ -50,7 +50,7 @@ class RoomChanges:
             room_mask = term.catalog.mask(placement.room for placement in history.placements(row, seq))
             for affected in (term, *overlapping_terms(history, term, history.seq)):
                 changed_seq, ids = self._changed_seq.setdefault(affected.name, {}), affected.catalog.ids
-                for position in positions_in(same_rooms(room_mask, term.catalog, affected.catalog)):
+                for position in positions_in(translate_room_mask(room_mask, term.catalog, affected.catalog)):
                     changed_seq[ids[position]] = max(seq, changed_seq.get(ids[position], 0))
 
     def _last_events_after(self, seq: int) -> dict[int, int] | None:

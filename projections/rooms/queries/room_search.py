@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime, time, timedelta
 
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, in_weeks, week_set
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, restrict_to_weeks, week_mask
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import FREE, RoomState, RoomStatusQuery
@@ -31,7 +31,7 @@ def room_states(
         state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours, today, with_past=with_past)
     }
     states = []
-    for room in history.terms[term].catalog_at(seq).offered:
+    for room in history.terms[term].catalog_at(seq).current_rooms:
         parts = [single_room_states[part] for part in room.parts or (room.id,)]
         states.append(next((state for state in parts if state.state != FREE), parts[0])._replace(room=room))
     return states
@@ -39,7 +39,7 @@ def room_states(
 
 def has_feature(feature: str, room: str, building: str, labels: Iterable[str]) -> bool:
     """Return whether a room meets a requirement, which may also name the room or its building."""
-    return spelling(feature) in map(spelling, (room, building, *labels))
+    return normalize_name(feature) in map(normalize_name, (room, building, *labels))
 
 
 def hours_between(start: datetime, end: datetime, calendar: TermCalendar | None) -> Iterator[Hours]:
@@ -52,5 +52,7 @@ def hours_between(start: datetime, end: datetime, calendar: TermCalendar | None)
         first, last = max((start - midnight) // _SLOT, 0), min(-((midnight - end) // _SLOT), SLOTS_A_DAY)
         day, offset = midnight.date(), midnight.weekday() * SLOTS_A_DAY
         if calendar is None or day in calendar:
-            yield in_weeks((offset + first, offset + last), week_set([calendar.week_of(day)]) if calendar else 0)
+            yield restrict_to_weeks(
+                (offset + first, offset + last), week_mask([calendar.week_of(day)]) if calendar else 0
+            )
         midnight += timedelta(days=1)

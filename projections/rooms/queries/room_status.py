@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import Hours, is_scheduled, weeks_in
+from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, weeks_in
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY
@@ -19,7 +19,7 @@ from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_changes import RoomChanges
 from projections.rooms.queries.room_uses import occupant_times, occupants, past_uses, uses_in_other_terms
-from projections.rooms.queries.upcoming import running_day, searched_hours, upcoming_times
+from projections.rooms.queries.upcoming import searched_hours, today_if_running, upcoming_times
 
 FREE: Final = "free"
 HELD: Final = "held"
@@ -42,7 +42,7 @@ _CACHED_MAX: Final = 8
 class RoomState(NamedTuple):
     """A room and its state.
 
-    `request` is the number of the occupying request (see `RequestQuery.story`); None for a free, shared or closed room.
+    `request` is the number of the occupying request (see `RequestQuery.lifecycle_of`); None for a free, shared or closed room.
     `mobile` is true for a classroom that serves as a lab.
     """
 
@@ -53,16 +53,16 @@ class RoomState(NamedTuple):
 
 
 @lru_cache(maxsize=_CACHED_MAX)
-def _all_in_state(catalog: Catalog, state: str) -> Mapping[str, RoomState]:
+def _all_rooms_in_state(catalog: Catalog, state: str) -> Mapping[str, RoomState]:
     """Return every single room in one state, by id, in natural order of building and id."""
-    rooms = sorted(catalog.single, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
+    rooms = sorted(catalog.single_rooms, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
     return {room.id: RoomState(room, state) for room in rooms}
 
 
 def _closed_rooms(term: TermRoomHistory, seq: int, hours: Hours, today: date | None) -> Iterator[tuple[int, str]]:
     """Yield the position of each room that a closure affects, and its state unless it is occupied."""
     if hours:
-        yield from ((position, CLOSED) for position in positions_in(term.closed_during(seq, hours)))
+        yield from ((position, CLOSED) for position in positions_in(term.closed_rooms_during(seq, hours)))
         return
     for position, times in term.closures_at(seq).items():
         if dated_times := upcoming_times(DatedTimes(times, (), term.calendar_at(seq)), ANY, today):
@@ -113,9 +113,9 @@ class RoomStatusQuery:
 
     def __init__(self, chronicle: RequestHistory) -> None:
         self._history = chronicle
-        self._rooms = lru_cache(_CACHED_MAX)(self._compute_rooms)
+        self._cached_rooms = lru_cache(_CACHED_MAX)(self._compute_rooms)
         self.changes = RoomChanges(chronicle)
-        self._latest: tuple[tuple[str, Hours, date | None, bool], int, Mapping[str, RoomState]] | None = None
+        self._last_computation: tuple[tuple[str, Hours, date | None, bool], int, Mapping[str, RoomState]] | None = None
         """The arguments, the event and the rooms of the last computation, which the next one can update."""
 
     def terms(self) -> Sequence[TermSpan]:
@@ -145,9 +145,11 @@ class RoomStatusQuery:
         calendar = self._history.terms[term].calendar_at(seq)
         if hours:
             return list(
-                self._rooms(term, seq, searched_hours(hours, calendar, today), None, with_past or bool(weeks_in(hours)))
+                self._cached_rooms(
+                    term, seq, searched_hours(hours, calendar, today), None, with_past or bool(weeks_in(hours))
+                )
             )
-        return list(self._rooms(term, seq, hours, running_day(calendar, today), with_past))
+        return list(self._cached_rooms(term, seq, hours, today_if_running(calendar, today), with_past))
 
     def _compute_rooms(
         self, term: str, seq: int, hours: Hours, today: date | None, with_past: bool
@@ -157,20 +159,20 @@ class RoomStatusQuery:
             return []
         catalog = term_history.catalog_at(seq)
         if term_history.closed_seq is not None and seq >= term_history.closed_seq:
-            return list(_all_in_state(catalog, CLOSED).values())
-        rooms = dict(_all_in_state(catalog, FREE))
+            return list(_all_rooms_in_state(catalog, CLOSED).values())
+        rooms = dict(_all_rooms_in_state(catalog, FREE))
         for position, state in _closed_rooms(term_history, seq, hours, today):
             rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], state)
         changed_rooms = None
-        if self._latest is not None and self._latest[0] == (term, hours, today, with_past):
-            _, latest_seq, latest_rooms = self._latest
-            if (changed_rooms := self.changes.since(min(seq, latest_seq), term)) is not None:
+        if self._last_computation is not None and self._last_computation[0] == (term, hours, today, with_past):
+            _, latest_seq, latest_rooms = self._last_computation
+            if (changed_rooms := self.changes.changed_since(min(seq, latest_seq), term)) is not None:
                 rooms = {**latest_rooms, **{room: rooms[room] for room in changed_rooms}}
         rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms, today))
         for state_elsewhere in self._otherwise_used_rooms(term_history, seq, hours, today, with_past):
             if rooms[state_elsewhere.room.id].state == FREE:
                 rooms[state_elsewhere.room.id] = state_elsewhere
-        self._latest = (term, hours, today, with_past), seq, rooms
+        self._last_computation = (term, hours, today, with_past), seq, rooms
         return list(rooms.values())
 
     def _otherwise_used_rooms(
@@ -195,7 +197,7 @@ class RoomStatusQuery:
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those in `room_ids`."""
         history, catalog = self._history, term.catalog_at(seq)
-        shared_states, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
+        shared_states, conflicts = _all_rooms_in_state(catalog, SHARED), history.conflict_predicate(seq, hours)
         calendar = term.calendar_at(seq)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
@@ -203,24 +205,26 @@ class RoomStatusQuery:
             if room_ids is not None and room_ids.isdisjoint(rooms):
                 continue
             # The newest conflicting occupant determines the state.
-            for mark in reversed(history.marks_in(term, position, seq)):
+            for mark in reversed(history.occupant_marks(term, position, seq)):
                 if hours:
                     if conflicts(position, mark):
                         is_shared = False
                         break
-                elif dated_times := occupant_times(history, history.holder(position, mark, seq), seq, calendar, today):
+                elif dated_times := occupant_times(
+                    history, history.occupant_of_mark(position, mark, seq), seq, calendar, today
+                ):
                     is_shared = bool(dated_times.hours) or dated_times.stored != ALWAYS
                     break
             else:
                 continue
-            _, row, is_pending, is_mobile = history.holder(position, mark, seq)
+            _, row, is_pending, is_mobile = history.occupant_of_mark(position, mark, seq)
             for room in (room for room in rooms if room_ids is None or room in room_ids):
                 state = RoomState(
                     shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], is_mobile
                 )
                 yield room, shared_states[room] if is_shared else state
 
-    def tenants(
+    def occupants_by_room(
         self, term: str, seq: int | None = None, rooms: Collection[str] | None = None, today: date | None = None
     ) -> Mapping[str, Sequence[RoomOccupant]]:
         """Return the occupants of each occupied room, or of those among `rooms`, ordered by meeting time.
@@ -234,17 +238,19 @@ class RoomStatusQuery:
         catalog = term_history.catalog_at(seq)
         for holder, dated_times in occupants(history, term_history, seq, rooms, today=today):
             assigned_room = catalog.rooms[holder.position]
-            is_plain = dated_times.stored == Times.of(dated_times.hours) and not is_scheduled(dated_times.hours)
+            is_plain = dated_times.stored == Times.of(dated_times.hours) and not has_weeks_per_meeting(
+                dated_times.hours
+            )
             for hours in [dated_times.hours] if is_plain else [period.times for period in dated_times.periods]:
                 for room in assigned_room.parts or (assigned_room.id,):
                     occupants_by_room[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
         return {room: sorted(tenants) for room, tenants in occupants_by_room.items() if rooms is None or room in rooms}
 
-    def groups(self, term: str) -> Collection[int]:
+    def timed_requests(self, term: str) -> Collection[int]:
         """Return the numbers of a term's confirmed requests with meeting times. Raise KeyError for an unknown term."""
         return {
             occupant.request
-            for tenants in self.tenants(term).values()
+            for tenants in self.occupants_by_room(term).values()
             for occupant in tenants
             if occupant.hours and not occupant.waits
         }
@@ -262,7 +268,7 @@ class RoomStatusQuery:
             for kind in KINDS
         }  # fmt: skip
 
-    def closing(self, term: str, room: str) -> int | None:
+    def closing_event(self, term: str, room: str) -> int | None:
         """Return the event that closed a room, or None if it is not closed. Raise KeyError for an unknown term."""
         term_history = self._history.terms[term]
         return (
@@ -285,6 +291,6 @@ class RoomStatusQuery:
                     proposals = [(history.decided[mark // 2], mark) for mark in term.given.get(position, ())]
                     assignments |= {
                         (seq, RoomAssignment(term.name, history.decided[mark // 2], bool(mark % 2)))
-                        for seq, mark in (*proposals, *term.marks(position))
+                        for seq, mark in (*proposals, *term.reassignment_marks(position))
                     }
         return [assignment for _, assignment in sorted(assignments)]

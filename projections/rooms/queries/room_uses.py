@@ -8,17 +8,17 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import scheduled
+from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.shared_rooms import same_rooms
-from projections.rooms.domain.term_calendar import TermCalendar, occupied
+from projections.rooms.domain.shared_rooms import translate_room_mask
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
 from projections.rooms.queries.upcoming import upcoming_times
 
 
 class RoomUse(NamedTuple):
-    """A use of rooms that `RequestHistory.holders` does not report for the term in question.
+    """A use of rooms that `RequestHistory.room_occupants` does not report for the term in question.
 
     term     the term that the use belongs to
     holder   the request that has the rooms, or None for a closure
@@ -31,16 +31,18 @@ class RoomUse(NamedTuple):
     rooms: int
     times: Times
 
-    def when(self, calendar: TermCalendar | None) -> DatedTimes:
+    def dated_times(self, calendar: TermCalendar | None) -> DatedTimes:
         """Return the times with the calendar of the term in question, for showing them."""
-        return DatedTimes(self.times, () if self.holder is None else scheduled(self.times.spans, False), calendar)
+        return DatedTimes(
+            self.times, () if self.holder is None else hours_from_spans(self.times.spans, False), calendar
+        )
 
 
 def occupant_times(
     history: RequestHistory, holder: OccupiedRoom, seq: int, calendar: TermCalendar | None, today: date | None = None
 ) -> DatedTimes | None:
     """Return when an occupant has its room after event `seq`: with `today`, as in `upcoming_times`."""
-    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
     hours = requirements.times
     times = history.placed_times(row, holder.position, seq) if row in history.versions else Times.of(hours)
     dated_times = DatedTimes(times, hours, calendar)
@@ -51,9 +53,9 @@ def occupants(
     history: RequestHistory, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None, *,
     today: date | None = None, with_past: bool = False,
 ) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:  # fmt: skip
-    """Yield `RequestHistory.holders` with their times, and with `with_past` also `past_occupants`."""
+    """Yield `RequestHistory.room_occupants` with their times, and with `with_past` also `past_occupants`."""
     calendar = term.calendar_at(seq)
-    for holder in history.holders(term, seq, rooms):
+    for holder in history.room_occupants(term, seq, rooms):
         if (dated_times := occupant_times(history, holder, seq, calendar, today)) is not None:
             yield holder, dated_times
     for holder, dated_times in past_occupants(history, term, seq) if with_past else ():
@@ -78,9 +80,12 @@ def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[
     """Return the past meetings that still block their rooms. The servers free a room that a new list changes."""
     uses = []
     for holder, dated_times in past_occupants(history, term, seq):
-        released_seq = history.ending_at(holder.row, seq)
-        later_lists = (list_seq for list_seq in term.relisted_seqs if released_seq < list_seq <= seq)
-        if all(term.catalog_at(later).has_still(holder.position, term.catalog_at(later - 1)) for later in later_lists):
+        released_seq = history.ending_seq_at(holder.row, seq)
+        later_lists = (list_seq for list_seq in term.catalog_change_seqs if released_seq < list_seq <= seq)
+        if all(
+            term.catalog_at(later).has_unchanged_room(holder.position, term.catalog_at(later - 1))
+            for later in later_lists
+        ):
             uses.append(RoomUse(term.name, holder, term.catalog.bits[holder.position], dated_times.times))
     return uses
 
@@ -103,16 +108,17 @@ def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int
     for other in overlapping_terms(history, term, seq):
         other_catalog, other_calendar = other.catalog_at(seq), other.calendar_at(seq)
         assert calendar is not None and other_calendar is not None
-        convert = cache(partial(other_calendar.convert, target=calendar))
+        convert = cache(partial(other_calendar.convert_to_calendar, target=calendar))
         entries: list[tuple[OccupiedRoom | None, int, Times]] = [
             (holder, other_catalog.bits[holder.position], dated_times.times)
             for holder, dated_times in occupants(history, other, seq)
         ]
         entries += [(use.holder, use.rooms, use.times) for use in past_uses(history, other, seq)]
         entries += [
-            (None, 1 << room, occupied(other_calendar, times)) for room, times in other.closures_at(seq).items()
+            (None, 1 << room, times_within_term(other_calendar, times))
+            for room, times in other.closures_at(seq).items()
         ]
         for holder, other_rooms, other_times in entries:
-            if (times := convert(other_times)) and (rooms := same_rooms(other_rooms, other_catalog, catalog)):
+            if (times := convert(other_times)) and (rooms := translate_room_mask(other_rooms, other_catalog, catalog)):
                 uses.append(RoomUse(other.name, holder, rooms, times))
     return uses

@@ -14,9 +14,14 @@ from projections.rooms.domain.requirements import ANY, Requirements, display_nam
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.policies.best_fit import available, best_fit, index_of, suited
+from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.other_times import TeachingHours
-from projections.rooms.queries.explanations import NOT_ENOUGH, BlockingRequest, ResultExplanation, taken_for
+from projections.rooms.queries.explanations import (
+    NOT_ENOUGH,
+    BlockingRequest,
+    ResultExplanation,
+    find_blocking_requests,
+)
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.upcoming import remaining_request, searched_hours
@@ -94,20 +99,26 @@ def shortfall_of(
     row = history.row_of(number)
     if row is None:
         raise KeyError(number)
-    parameters = history.wish_at(row, number)
+    parameters = history.parameters_at(row, number)
     term = history.terms[parameters.term]
-    catalog, requirements, faculty_id = term.catalog_at(number), parameters.fit or ANY, history.asker_of(row).faculty_id
+    catalog, requirements, faculty_id = (
+        term.catalog_at(number),
+        parameters.fit or ANY,
+        history.requester_of(row).faculty_id,
+    )
     suitable = (
-        suited(catalog, requirements)
-        & catalog.open_to(faculty_id)
-        & (-1 if parameters.labs else ~index_of(catalog).labs)
+        rooms_suitable_for(catalog, requirements)
+        & catalog.rooms_open_to(faculty_id)
+        & (-1 if parameters.labs else ~catalog_index(catalog).labs)
     )
     groups = []
     if reason.missing:
         occupancy = _Occupancy(history, parameters.term, number - 1, number)
-        occupied_mask = suitable & ~available(catalog, occupancy.free(faculty_id, requirements.times), requirements)
-        holders = list(occupancy.conflicting(requirements.times, catalog.mask(positions_in(occupied_mask))))
-        unavailable_rooms, _ = taken_for(
+        occupied_mask = suitable & ~available_rooms(
+            catalog, occupancy.free_rooms(faculty_id, requirements.times), requirements
+        )
+        holders = list(occupancy.conflicting_occupants(requirements.times, catalog.mask(positions_in(occupied_mask))))
+        unavailable_rooms, _ = find_blocking_requests(
             history,
             catalog,
             holders,
@@ -123,7 +134,7 @@ def shortfall_of(
         ]
         groups.sort(key=lambda group: len(group.by))
     suitable_space = catalog.mask(positions_in(suitable))
-    occupants = () if requirements.hours else history.holders(term, number - 1)
+    occupants = () if requirements.hours else history.room_occupants(term, number - 1)
     competing_requests = {
         history.decided[holder.row] for holder in occupants if catalog.bits[holder.position] & suitable_space
     }
@@ -138,7 +149,7 @@ def shortfall_of(
 
 def other_times_for(history: RequestHistory, number: int, today: date) -> list[Remedy]:
     """Return other weekly hours at which a booking that has lost its room would find one."""
-    remedies = _Remedies(history, history.rows_until(number) - 1, today).find_all()
+    remedies = _Remedies(history, history.row_count_until(number) - 1, today).find_all()
     return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
 
 
@@ -149,25 +160,25 @@ class _Occupancy(Occupancy):
         super().__init__(history, history.terms[term_name], seq)
         self.catalog = self._term.catalog_at(catalog_seq)
 
-    def free(self, faculty_id: int, times: Hours) -> int:
+    def free_rooms(self, faculty_id: int, times: Hours) -> int:
         """Return the single rooms that are free at these times and that the faculty may use."""
-        free_mask = self.catalog.every & self.catalog.open_to(faculty_id) & ~self.occupied_during(times)
-        return free_mask & ~self._term.closed_during(self._seq, times)
+        free_mask = self.catalog.every & self.catalog.rooms_open_to(faculty_id) & ~self.occupied_during(times)
+        return free_mask & ~self._term.closed_rooms_during(self._seq, times)
 
 
 class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
     def __init__(self, history: RequestHistory, row: int, today: date | None) -> None:
-        self._history, self._row, self._parameters = history, row, history.wish_of(row)
-        self._faculty_id, self._requirements = history.asker_of(row).faculty_id, self._parameters.fit or ANY
+        self._history, self._request_row, self._parameters = history, row, history.parameters_of(row)
+        self._faculty_id, self._requirements = history.requester_of(row).faculty_id, self._parameters.fit or ANY
         self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
         self._calendar, self._today = history.terms[self._parameters.term].calendar_at(history.seq), today
         if today is not None:
             self._requirements = remaining_request(self._requirements, self._calendar, today)
         self._times = self._times_at(self._requirements.hours)
-        self._free = self._occupancy.free(self._faculty_id, self._times)
+        self._free_mask = self._occupancy.free_rooms(self._faculty_id, self._times)
 
     def _times_at(self, hours: Hours) -> Hours:
         """Return the meetings that the request would have if it were sent again now with these weekly hours."""
@@ -184,16 +195,16 @@ class _Remedies:
         requirements = self._requirements
         if self._was_served_later():
             return
-        if rooms := self._choose_rooms(requirements, self._free):
+        if rooms := self._choose_rooms(requirements, self._free_mask):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
             return
         if self._parameters.classrooms + self._parameters.labs == 1:
-            yield from self._moves()
+            yield from self._move_remedies()
         if requirements.hours and not requirements.dates:
             yield from self._other_times()
-        for seats in reversed(index_of(self._catalog).seats):
+        for seats in reversed(catalog_index(self._catalog).seats):
             if 0 < seats < requirements.seats and (
-                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free)
+                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free_mask)
             ):
                 yield Remedy(RemedyKind.FEWER_SEATS, rooms, seats=seats)
                 break
@@ -202,32 +213,32 @@ class _Remedies:
                 requirements._replace(
                     needs=tuple(other_need for other_need in requirements.needs if other_need != need)
                 ),
-                self._free,
+                self._free_mask,
             ):
                 yield Remedy(RemedyKind.WITHOUT_FEATURE, rooms, feature=need)
-        if rooms := self._choose_rooms(requirements, self._free, partial=True):
+        if rooms := self._choose_rooms(requirements, self._free_mask, partial=True):
             yield Remedy(RemedyKind.FEWER_ROOMS, rooms)
 
     def _other_times(self) -> Iterator[Remedy]:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
-        examples = (self._history.wish_of(group.example.row).fit or ANY for group in self._occupancy.groups)
+        examples = (self._history.parameters_of(group.example.row).fit or ANY for group in self._occupancy.groups)
         hours_in_use = dict.fromkeys(example.hours for example in examples)
-        for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._room_at):
-            free_mask = self._occupancy.free(self._faculty_id, self._times_at(without_weeks(hours)))
+        for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._first_free_room):
+            free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(without_weeks(hours)))
             yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 
     def _was_served_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
-        history, requester = self._history, self._history.asker_of(self._row)
+        history, requester = self._history, self._history.requester_of(self._request_row)
         requester_indexes = {number for number, other in enumerate(history.askers.values) if other[:2] == requester[:2]}
         later_rows = (
-            row for row in range(self._row + 1, len(history.asker)) if history.asker[row] in requester_indexes
+            row for row in range(self._request_row + 1, len(history.asker)) if history.asker[row] in requester_indexes
         )
         served_rows = [
             row
             for row in later_rows
             if history.term_of(row) == self._parameters.term
-            and (history.wish_of(row).fit or ANY).group == self._requirements.group
+            and (history.parameters_of(row).fit or ANY).group == self._requirements.group
             and not history.ended[row]
             and history.placements(row, history.seq)
         ]
@@ -235,26 +246,26 @@ class _Remedies:
             return False
         # The section's exam or lab leaves the denial of its lecture open.
         is_held = any(not history.answered[row] for row in served_rows)
-        return is_held or self._row not in open_denials(history, self._parameters.term)
+        return is_held or self._request_row not in open_denials(history, self._parameters.term)
 
     def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
-        return self._names(
+        return self._room_names(
             best_fit(
                 self._catalog, free_mask, self._parameters.classrooms, self._parameters.labs, partial, requirements
             )
         )
 
-    def _room_at(self, requirements: Requirements) -> str | None:
-        free_mask = self._occupancy.free(self._faculty_id, self._times_at(requirements.hours))
+    def _first_free_room(self, requirements: Requirements) -> str | None:
+        free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(requirements.hours))
         return next(iter(self._choose_rooms(requirements, free_mask)), None)
 
-    def _names(self, selection: RoomSelection | None) -> Sequence[str]:
+    def _room_names(self, selection: RoomSelection | None) -> Sequence[str]:
         return [self._catalog.ids[position] for rooms in selection or () for position in rooms]
 
-    def _moves(self) -> Iterator[Remedy]:
+    def _move_remedies(self) -> Iterator[Remedy]:
         """Yield moves of one confirmed allocation to a free room, after which the request fits into its old room."""
         catalog, history = self._catalog, self._history
-        conflicting_occupants = list(self._occupancy.conflicting(self._times))
+        conflicting_occupants = list(self._occupancy.conflicting_occupants(self._times))
         occupied_rooms = shared_rooms = 0
         for use in self._occupancy.conflicting_uses(self._times):
             occupied_rooms |= use.rooms
@@ -263,22 +274,27 @@ class _Remedies:
             occupied_rooms |= catalog.bits[holder.position]
         moves_left = MOVES_MAX
         for holder in sorted(conflicting_occupants, key=lambda holder: catalog.rooms[holder.position].seats):
-            vacated_rooms = catalog.bits[holder.position] & ~shared_rooms & catalog.open_to(self._faculty_id)
-            if holder.waits or not available(catalog, self._free | vacated_rooms, self._requirements) & ~self._free:
+            vacated_rooms = catalog.bits[holder.position] & ~shared_rooms & catalog.rooms_open_to(self._faculty_id)
+            if (
+                holder.waits
+                or not available_rooms(catalog, self._free_mask | vacated_rooms, self._requirements) & ~self._free_mask
+            ):
                 continue
-            rooms = self._choose_rooms(self._requirements, self._free | vacated_rooms)
+            rooms = self._choose_rooms(self._requirements, self._free_mask | vacated_rooms)
             if rooms and (destination := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
-                name = display_name(history.program_of(holder.row), history.wish_of(holder.row).fit)
+                name = display_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
                 yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=destination[0])
                 if not (moves_left := moves_left - 1):
                     return
 
     def _other_room(self, holder: OccupiedRoom, excluded_rooms: int) -> Sequence[str]:
         """Return the room, if any, that a correction would choose for an occupant, other than `excluded_rooms`."""
-        room, requirements = self._catalog.rooms[holder.position], self._history.wish_of(holder.row).fit or ANY
+        room, requirements = self._catalog.rooms[holder.position], self._history.parameters_of(holder.row).fit or ANY
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
         times = searched_hours(requirements.times, self._calendar, self._today)
-        free_mask = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, times) & ~excluded_rooms
+        free_mask = (
+            self._occupancy.free_rooms(self._history.requester_of(holder.row).faculty_id, times) & ~excluded_rooms
+        )
         labs = int(room.kind == LAB or holder.mobile)
-        return self._names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))
+        return self._room_names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))

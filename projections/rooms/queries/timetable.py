@@ -14,22 +14,22 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     Span,
     Weeks,
-    in_weeks,
-    is_scheduled,
+    has_weeks_per_meeting,
     meetings,
+    restrict_to_weeks,
     spans_of,
     weeks_in,
 )
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
-from projections.rooms.domain.requested_dates import seats_during, within
+from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
 from projections.rooms.queries.room_uses import occupants
-from projections.rooms.queries.upcoming import running_day
+from projections.rooms.queries.upcoming import today_if_running
 
 DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
 _IS_ACTIVE: Final = bytes(result in (HELD, CONFIRMED, CLOSED) for result in RESULTS).ljust(256, b"\0")
@@ -43,7 +43,7 @@ class Meeting(NamedTuple):
     day          0 for Monday; None if the room is allocated for the whole week
     start, end   minutes since midnight
     seats        the requested enrollment, or 0 if none was given
-    request      the request's number (see `RequestQuery.story`)
+    request      the request's number (see `RequestQuery.lifecycle_of`)
     waits        true for a pending proposal
     weeks        the bit set of term weeks; 0 for all
     new_name     the displayed name, if it was changed
@@ -73,7 +73,7 @@ class Meeting(NamedTuple):
         return self.new_name or section_name(self.program, self.group)
 
 
-def week_of(
+def weekly_timetable(
     chronicle: RequestHistory, term: str, seq: int | None = None, *,
     room: str | None = None, building: str | None = None, program: str | None = None,
     today: date | None = None, with_past: bool = False,
@@ -87,11 +87,11 @@ def week_of(
     """
     term_history = chronicle.terms[term]
     seq = (term_history.last_seq or chronicle.seq) if seq is None else seq
-    catalog, today = term_history.catalog_at(seq), running_day(term_history.calendar_at(seq), today)
-    parts = next((candidate.parts for candidate in catalog.offered if candidate.id == room), ())
+    catalog, today = term_history.catalog_at(seq), today_if_running(term_history.calendar_at(seq), today)
+    parts = next((candidate.parts for candidate in catalog.current_rooms if candidate.id == room), ())
     rooms = {
         candidate.id: candidate
-        for candidate in catalog.single
+        for candidate in catalog.single_rooms
         if building in (None, candidate.building) and (room in (None, candidate.id) or candidate.id in parts)
     }
     requests = None if program is None else program_requests(chronicle, term, program)
@@ -102,7 +102,7 @@ def week_of(
             assigned_room = catalog.rooms[holder.position]
             single_rooms = (rooms[part] for part in assigned_room.parts or (assigned_room.id,) if part in rooms)
             for shown_room in [assigned_room] if assigned_room.id == room else single_rooms:
-                timetable += _meetings(chronicle, shown_room, holder, dated_times, seq, today)
+                timetable += _occupant_meetings(chronicle, shown_room, holder, dated_times, seq, today)
     return sorted(timetable, key=_sort_key)
 
 
@@ -110,7 +110,7 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
     ids = {key for key, name in history.programs.items() if name == program}
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
-    term_parameters = dict(history.wishes.of_term(term))
+    term_parameters = dict(history.wishes.parameters_of_term(term))
     cross_listed_indexes = {
         number for number, parameters in term_parameters.items()
         if parameters.fit and (names := parameters.fit.further_names) and is_listed_under(program, names)
@@ -125,7 +125,7 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
 
 def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable[int], seq: int | None) -> set[str]:
     """Return the single rooms of these requests after event `seq`, whether or not the requests have ended."""
-    rows = (history.rows_until(number) - 1 for number in requests)
+    rows = (history.row_count_until(number) - 1 for number in requests)
     seq = history.seq if seq is None else seq
     placements = (
         placement for row in rows if history.decided[row] <= seq for placement in history.placements(row, seq)
@@ -135,15 +135,15 @@ def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable
 
 
 def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> DatedTimes:
-    """Return the dates on which a meeting of `week_of` is in its room. They are whole if that is every week."""
+    """Return the dates on which a meeting of `weekly_timetable` is in its room. They are whole if that is every week."""
     parameters = _request_parameters(history, meeting, seq)
     calendar = history.terms[parameters.term].calendar_at(history.seq if seq is None else seq)
     if meeting.day is None:
         return DatedTimes(ALWAYS, (), calendar)
     start = meeting.day * SLOTS_A_DAY + meeting.start // SLOT_MINUTES
     hours = start, start + meeting.minutes // SLOT_MINUTES
-    weekly_hours = hours if is_weekly((parameters.fit or ANY).times) else in_weeks(hours, ALL_WEEKS)
-    return DatedTimes(Times.of(in_weeks(hours, meeting.weeks)), weekly_hours, calendar)
+    weekly_hours = hours if is_weekly((parameters.fit or ANY).times) else restrict_to_weeks(hours, ALL_WEEKS)
+    return DatedTimes(Times.of(restrict_to_weeks(hours, meeting.weeks)), weekly_hours, calendar)
 
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:
@@ -159,7 +159,7 @@ def requirements_of(history: RequestHistory, meeting: Meeting, seq: int | None =
 def _request_parameters(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> RequestParameters:
     row = history.row_of(meeting.request)
     assert row is not None, "every meeting belongs to a request"
-    return history.wish_of(row) if seq is None else history.wish_at(row, seq)
+    return history.parameters_of(row) if seq is None else history.parameters_at(row, seq)
 
 
 class TimetableExtent(NamedTuple):
@@ -174,12 +174,12 @@ class TimetableExtent(NamedTuple):
     days: int
 
 
-def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
+def timetable_extent(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
     active = set(compress(chronicle.wish, chronicle.result.translate(_IS_ACTIVE)))
     distinct_hours = {
         parameters.fit.times
-        for index, parameters in chronicle.wishes.of_term(term)
+        for index, parameters in chronicle.wishes.parameters_of_term(term)
         if index in active and parameters.fit and parameters.fit.hours
     }
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
@@ -195,7 +195,9 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
 
 
 def _programs_of(history: RequestHistory, rows: Sequence[int]) -> list[str]:
-    cross_listed_courses = {name for row in rows for name in _course_names((history.wish_of(row).fit or ANY).also)}
+    cross_listed_courses = {
+        name for row in rows for name in _course_names((history.parameters_of(row).fit or ANY).also)
+    }
     return sorted({history.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
 
 
@@ -204,7 +206,7 @@ def course_titles(history: RequestHistory, term: str, *, with_held: bool = True)
     rows = [row for row in _active_rows(history, term) if with_held or history.answered[row]]
     titles = dict.fromkeys(_programs_of(history, rows), "")
     for row in rows:
-        if title := (history.wish_of(row).fit or ANY).title:
+        if title := (history.parameters_of(row).fit or ANY).title:
             titles[history.program_of(row)] = title
     return titles
 
@@ -212,7 +214,7 @@ def course_titles(history: RequestHistory, term: str, *, with_held: bool = True)
 def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
     requests: dict[str, list[int]] = {}
-    term_parameters = dict(history.wishes.of_term(term))
+    term_parameters = dict(history.wishes.parameters_of_term(term))
     for number, index in zip(history.decided, history.wish, strict=True):
         parameters = term_parameters.get(index)
         if parameters is not None and parameters.fit and parameters.fit.details:
@@ -226,7 +228,7 @@ def section_requests(history: RequestHistory, term: str) -> dict[str, list[int]]
     """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
     requests: dict[str, list[int]] = {}
     for row in _active_rows(history, term):
-        requirements = history.wish_of(row).fit or ANY
+        requirements = history.parameters_of(row).fit or ANY
         if history.answered[row]:
             for name in (section_name(history.program_of(row), requirements.group), *requirements.further_names):
                 requests.setdefault(name, []).append(history.decided[row])
@@ -248,10 +250,10 @@ def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
     return (row for row in history.rows_of_term(term) if _IS_ACTIVE[history.result[row]])
 
 
-def _meetings(
+def _occupant_meetings(
     history: RequestHistory, room: Room, holder: OccupiedRoom, dated_times: DatedTimes, seq: int, today: date | None
 ) -> Iterator[Meeting]:
-    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
     whole_week = Meeting(
         day=None,
         start=0,
@@ -260,7 +262,7 @@ def _meetings(
         program=history.program_of(row),
         group=requirements.group,
         seats=requirements.seats,
-        faculty=history.faculties[history.asker_of(row).faculty_id],
+        faculty=history.faculties[history.requester_of(row).faculty_id],
         request=history.decided[row],
         waits=holder.waits,
         new_name=requirements.name,
@@ -282,9 +284,9 @@ def _weekly_spans(dated_times: DatedTimes) -> list[Span]:
     """Return each weekly meeting of a placement with its weeks, or 0 for every week."""
     if not dated_times.hours:
         return [(*meeting, weeks) for hours, weeks in dated_times.periods for meeting in meetings(hours or WHOLE_DAYS)]
-    if not is_scheduled(dated_times.hours) and dated_times.stored == Times.of(dated_times.hours):
+    if not has_weeks_per_meeting(dated_times.hours) and dated_times.stored == Times.of(dated_times.hours):
         return [(*meeting, weeks_in(dated_times.hours)) for meeting in meetings(dated_times.hours)]
-    spans = within(spans_of(dated_times.hours), dated_times.times)
+    spans = spans_overlapping(spans_of(dated_times.hours), dated_times.times)
     return [(start, end, 0 if weeks == ALL_WEEKS else weeks) for start, end, weeks in spans]
 
 

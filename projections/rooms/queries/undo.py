@@ -9,10 +9,17 @@ from projections.rooms.commands import Amendment, Change, CorrectPlacements, Pla
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
-from projections.rooms.domain.placements import Move, Placement, Placements, meeting_periods, moved, rescheduled
+from projections.rooms.domain.placements import (
+    Move,
+    Placement,
+    Placements,
+    apply_moves,
+    meeting_periods,
+    reschedule_placements,
+)
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
-from projections.rooms.domain.term_calendar import is_weekly, occupied
+from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.records import TermRoomHistory
@@ -38,7 +45,7 @@ class _Reversal(NamedTuple):
 
 def last_correction(history: RequestHistory, actor: str | None = None) -> int | None:
     """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`."""
-    notes = ((seq, history.note(seq)) for seq in range(history.seq, 0, -1))
+    notes = ((seq, history.event_summary(seq)) for seq in range(history.seq, 0, -1))
     return next(
         (seq for seq, note in notes if note and note.type == Corrected.__name__ and actor in (None, note.actor)), None
     )
@@ -46,14 +53,14 @@ def last_correction(history: RequestHistory, actor: str | None = None) -> int | 
 
 def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: str, reason: str) -> CorrectPlacements:
     """Return the command that reverses the `Corrected` event `seq`, with explicit rooms. Raises UndoRefused."""
-    note = history.note(seq) if 0 < seq <= history.seq else None
+    note = history.event_summary(seq) if 0 < seq <= history.seq else None
     if note is None or note.type != Corrected.__name__:
         raise UndoRefused(f"event {seq} is not a correction")
     term = history.terms[dict(note.body)["term"]]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
     rows = [row for row, versions in history.versions.items() if any(version.seq == seq for version in versions)]
-    reversals = {row: _reversal(history, seq, row) for row in rows}
+    reversals = {row: _build_reversal(history, seq, row) for row in rows}
     current_closures, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
     closures = {
         room: current_closures.get(room, NEVER) | scope if is_closing else current_closures.get(room, NEVER) - scope
@@ -62,7 +69,9 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     _check_positions(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
     changes = tuple(
-        change for row, reversal in reversals.items() for change in _changes(history, term.catalog, row, reversal)
+        change
+        for row, reversal in reversals.items()
+        for change in _reversal_changes(history, term.catalog, row, reversal)
     )
     amendments = tuple(reversal.amendment for reversal in reversals.values() if reversal.amendment is not None)
     closes, reopens, room_periods = _closure_fields(term.catalog, scopes)
@@ -103,29 +112,35 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
     old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
     has_weeks = any(getattr(entry, "weeks", 0) for entry in (*command.changes, *command.amendments, *command.closures))
     has_weeks = has_weeks or any(amendment.schedule for amendment in command.amendments)
-    if has_weeks and old_calendar and calendar and old_calendar.week_one != calendar.week_one:
-        raise _conflict(seq, term.dated_seqs[-1], "moved week 1 of the term")
+    if has_weeks and old_calendar and calendar and old_calendar.week_one_start != calendar.week_one_start:
+        raise _conflict_error(seq, term.date_change_seqs[-1], "moved week 1 of the term")
 
 
 def reversal_to(
     history: RequestHistory, row: int, seq: int
 ) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
     """Return the amendment and changes of an exact correction that returns a request to its state after event `seq`."""
-    old_requirements, requirements = history.wish_at(row, seq).fit or ANY, history.wish_of(row).fit or ANY
+    old_requirements, requirements = history.parameters_at(row, seq).fit or ANY, history.parameters_of(row).fit or ANY
     old_placements = history.placements(row, seq)
-    placements = rescheduled(history.placements(row, history.seq), requirements.times, old_requirements.times)
-    moves = list(_paired(_difference(placements, old_placements), _difference(old_placements, placements)))
-    amendment = _amendment(history, row, requirements, old_requirements)
+    placements = reschedule_placements(history.placements(row, history.seq), requirements.times, old_requirements.times)
+    moves = list(
+        _pair_into_moves(
+            _subtract_placements(placements, old_placements), _subtract_placements(old_placements, placements)
+        )
+    )
+    amendment = _amendment_between(history, row, requirements, old_requirements)
     catalog = history.terms[history.term_of(row)].catalog
     reversal = _Reversal(amendment, moves, old_requirements.times, old_placements)
-    return amendment, tuple(_changes(history, catalog, row, reversal))
+    return amendment, tuple(_reversal_changes(history, catalog, row, reversal))
 
 
-def _amendment(history: RequestHistory, row: int, current: Requirements, wanted: Requirements) -> Amendment | None:
+def _amendment_between(
+    history: RequestHistory, row: int, current: Requirements, wanted: Requirements
+) -> Amendment | None:
     if current == wanted:
         return None
-    ids = history.asker_of(row).faculty_id, history.transaction_id(row)
-    _, _, seats, hours, weeks, other_fields = all_fields(Amended.between(ids, current, wanted))
+    ids = history.requester_of(row).faculty_id, history.transaction_id(row)
+    _, _, seats, hours, weeks, other_fields = all_fields(Amended.from_difference(ids, current, wanted))
     return Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
 
 
@@ -134,38 +149,38 @@ def _check_positions(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> N
     for room in rooms:
         name = term.catalog_at(seq).ids[room]
         if term.catalog.ids[room : room + 1] != (name,) and term.former.get(name) != room:
-            raise _conflict(seq, term.relisted_seqs[-1], "replaced the list of rooms")
+            raise _conflict_error(seq, term.catalog_change_seqs[-1], "replaced the list of rooms")
 
 
-def _conflict(seq: int, conflict_seq: int, description: str) -> UndoRefused:
+def _conflict_error(seq: int, conflict_seq: int, description: str) -> UndoRefused:
     return UndoRefused(f"event {seq} cannot be undone: event {conflict_seq} {description}", conflict_seq)
 
 
-def _name(history: RequestHistory, row: int) -> str:
-    return display_name(history.program_of(row), history.wish_of(row).fit)
+def _section_name(history: RequestHistory, row: int) -> str:
+    return display_name(history.program_of(row), history.parameters_of(row).fit)
 
 
-def _times(placements: Placements, room: int) -> Times:
+def _times_in_room(placements: Placements, room: int) -> Times:
     return next((placement.times for placement in placements if placement.room == room), NEVER)
 
 
-def _difference(placements: Placements, excluded_placements: Placements) -> list[Placement]:
+def _subtract_placements(placements: Placements, excluded_placements: Placements) -> list[Placement]:
     differences = (
-        placement._replace(times=placement.times - _times(excluded_placements, placement.room))
+        placement._replace(times=placement.times - _times_in_room(excluded_placements, placement.room))
         for placement in placements
     )
     return [placement for placement in differences if placement.times]
 
 
-def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
+def _build_reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
     if ended_seq := history.ended[row]:
-        raise _conflict(seq, ended_seq, f"released {_name(history, row)}")
+        raise _conflict_error(seq, ended_seq, f"released {_section_name(history, row)}")
     moments = seq - 1, seq, history.seq
     old_requirements, new_requirements, current_requirements = (
-        history.wish_at(row, moment).fit or ANY for moment in moments
+        history.parameters_at(row, moment).fit or ANY for moment in moments
     )
     old_placements, new_placements, current_placements = (history.placements(row, moment) for moment in moments)
-    conflict = _conflict(seq, history.versions[row][-1].seq, f"changed {_name(history, row)} again")
+    conflict = _conflict_error(seq, history.versions[row][-1].seq, f"changed {_section_name(history, row)} again")
     if (
         current_requirements.times != new_requirements.times
         or (old_requirements != new_requirements and current_requirements != new_requirements)
@@ -173,30 +188,30 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
     ):
         raise conflict
     new_placements, current_placements = (
-        rescheduled(placements, new_requirements.times, old_requirements.times)
+        reschedule_placements(placements, new_requirements.times, old_requirements.times)
         for placements in (new_placements, current_placements)
     )
     gained_placements, lost_placements = (
-        _difference(new_placements, old_placements),
-        _difference(old_placements, new_placements),
+        _subtract_placements(new_placements, old_placements),
+        _subtract_placements(old_placements, new_placements),
     )
-    if _difference(tuple(gained_placements), current_placements):
+    if _subtract_placements(tuple(gained_placements), current_placements):
         raise conflict
-    moves = list(_paired(gained_placements, lost_placements))
+    moves = list(_pair_into_moves(gained_placements, lost_placements))
     for room, destination, times, _ in moves:
         is_refilled = room is None and any(
-            placement.times.overlaps(times) for placement in _difference(current_placements, new_placements)
+            placement.times.overlaps(times) for placement in _subtract_placements(current_placements, new_placements)
         )
-        if is_refilled or (destination is not None and _times(current_placements, destination).overlaps(times)):
+        if is_refilled or (destination is not None and _times_in_room(current_placements, destination).overlaps(times)):
             raise conflict
-    amendment = _amendment(history, row, new_requirements, old_requirements)
+    amendment = _amendment_between(history, row, new_requirements, old_requirements)
     _check_capacity(history, seq, row, moves)
-    return _Reversal(amendment, moves, old_requirements.times, moved(current_placements, moves))
+    return _Reversal(amendment, moves, old_requirements.times, apply_moves(current_placements, moves))
 
 
 def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable[Move]) -> None:
     """Raise UndoRefused if a section has outgrown a room that it would return to since event `seq`."""
-    old_requirements, now = (history.wish_at(row, moment).fit or ANY for moment in (seq, history.seq))
+    old_requirements, now = (history.parameters_at(row, moment).fit or ANY for moment in (seq, history.seq))
     term = history.terms[history.term_of(row)]
     calendar = term.calendar_at(history.seq)
     for _, destination, times, _ in moves:
@@ -207,16 +222,16 @@ def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable
             changes = (
                 version.seq
                 for version in reversed(history.versions[row])
-                if seats_during(history.wish_at(row, version.seq - 1).fit or ANY, times, calendar) != needed_seats
+                if seats_during(history.parameters_at(row, version.seq - 1).fit or ANY, times, calendar) != needed_seats
             )
             description = (
-                f"raised the enrollment of {_name(history, row)} to {needed_seats}; "
+                f"raised the enrollment of {_section_name(history, row)} to {needed_seats}; "
                 f"room {room.id} has {room.seats} seats"
             )
-            raise _conflict(seq, next(changes), description)
+            raise _conflict_error(seq, next(changes), description)
 
 
-def _paired(departures: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
+def _pair_into_moves(departures: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
     """Yield the moves out of some placements and into others, as direct moves where their times coincide."""
     unpaired_times = {placement.room: placement.times for placement in arriving}
     for room, times, as_lab in departures:
@@ -249,7 +264,7 @@ def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int
                 and later_change.room == room
                 and later_change.scope.overlaps(scope)
             ):
-                raise _conflict(seq, later_change.seq, f"changed the closure of room {term.catalog.ids[room]}")
+                raise _conflict_error(seq, later_change.seq, f"changed the closure of room {term.catalog.ids[room]}")
         reversed_closures[room] = not is_closing, scope
     return reversed_closures
 
@@ -267,18 +282,18 @@ def _check_rooms(
         needed_rooms += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
         if reversal.amendment is not None:
             needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
-    holders = sorted(history.holders(term, history.seq))
+    holders = sorted(history.room_occupants(term, history.seq))
     closed_times = {**term.closures_at(history.seq), **closures}
     for room, stored_times, hours in needed_rooms:
-        name, times = catalog.ids[room], occupied(calendar, stored_times, is_weekly(hours or ()))
-        if not catalog.has_still(room, term.catalog_at(seq)):
-            raise _conflict(seq, term.relisted_seqs[-1], f"removed or changed room {name}")
+        name, times = catalog.ids[room], times_within_term(calendar, stored_times, is_weekly(hours or ()))
+        if not catalog.has_unchanged_room(room, term.catalog_at(seq)):
+            raise _conflict_error(seq, term.catalog_change_seqs[-1], f"removed or changed room {name}")
         for position, row, _, _ in holders:
             if catalog.bits[position] & catalog.bits[room] and row not in reversals:
                 other = history.placed_times(row, position, history.seq)
-                if occupied(calendar, other, is_weekly(history.hours(row))).overlaps(times):
-                    conflict_seq = _last_gain(history, row, position)
-                    raise _conflict(seq, conflict_seq, f"gave room {name} to {_name(history, row)}")
+                if times_within_term(calendar, other, is_weekly(history.hours(row))).overlaps(times):
+                    conflict_seq = _last_assignment_seq(history, row, position)
+                    raise _conflict_error(seq, conflict_seq, f"gave room {name} to {_section_name(history, row)}")
         if hours is not None:
             for later_change in reversed(term.closure_changes):
                 is_part = catalog.bits[room] >> later_change.room & 1
@@ -287,25 +302,25 @@ def _check_rooms(
                     and later_change.closes
                     and (closed_times.get(later_change.room, NEVER) & later_change.scope).overlaps(times)
                 ):
-                    raise _conflict(seq, later_change.seq, f"closed room {name}")
+                    raise _conflict_error(seq, later_change.seq, f"closed room {name}")
 
 
-def _last_gain(history: RequestHistory, row: int, room: int) -> int:
+def _last_assignment_seq(history: RequestHistory, row: int, room: int) -> int:
     """Return the last event that gave a request a room, or more times in it."""
     seqs = (version.seq for version in reversed(history.versions.get(row, ())[1:]))
     gains = (seq for seq in seqs if history.placed_times(row, room, seq) - history.placed_times(row, room, seq - 1))
     return next(gains, history.decided[row])
 
 
-def _changes(
+def _reversal_changes(
     history: RequestHistory, catalog: Catalog, row: int, reversal: _Reversal
 ) -> Iterator[Change | PlacementChange]:
-    ids = history.asker_of(row).faculty_id, history.transaction_id(row)
+    ids = history.requester_of(row).faculty_id, history.transaction_id(row)
     for room, destination, times, _ in reversal.moves:
         old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, destination))
         change = PlacementChange(*ids, old_room, new_room)
         if times == Times.of(reversal.hours):
-            yield change.simplified()
+            yield change.as_simple_change()
         else:
             periods = meeting_periods(reversal.hours, times)
             yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)

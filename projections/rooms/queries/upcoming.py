@@ -12,24 +12,31 @@ from datetime import date, timedelta
 from functools import lru_cache
 
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement, times_on
-from projections.rooms.domain.meeting_times import Hours, is_scheduled, is_weekly, scheduled, spans_of, weeks_in
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    has_weeks_per_meeting,
+    hours_from_spans,
+    is_weekly,
+    spans_of,
+    weeks_in,
+)
 from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
-from projections.rooms.domain.requested_dates import within
+from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
 
-def running_day(calendar: TermCalendar | None, today: date | None) -> date | None:
+def today_if_running(calendar: TermCalendar | None, today: date | None) -> date | None:
     """Return `today` if the term is running and has past days. None means that views show the whole term."""
-    return today if today is not None and calendar is not None and calendar.has_past(today) else None
+    return today if today is not None and calendar is not None and calendar.has_past_days(today) else None
 
 
 def searched_hours(hours: Hours, calendar: TermCalendar | None, today: date | None) -> Hours:
     """Limit a search for free rooms to today onward, as a request would be. Stated weeks and dates are not limited."""
-    if calendar is None or weeks_in(hours) or running_day(calendar, today) is None:
+    if calendar is None or weeks_in(hours) or today_if_running(calendar, today) is None:
         return hours
-    spans = within(spans_of(hours or WHOLE_DAYS), calendar.days(today))
-    return scheduled(spans, bool(hours)) if spans else hours
+    spans = spans_overlapping(spans_of(hours or WHOLE_DAYS), calendar.days(today))
+    return hours_from_spans(spans, bool(hours)) if spans else hours
 
 
 def first_remaining_day(hours: Hours, calendar: TermCalendar | None, today: date, minute: int) -> date:
@@ -60,7 +67,7 @@ def remaining_request(requirements: Requirements, calendar: TermCalendar | None,
 
 def upcoming_times(when: DatedTimes, requirements: Requirements, today: date | None) -> DatedTimes | None:
     """Describe some of a request's times from `today` on, or return None if they are over. A closure passes ANY."""
-    if running_day(when.calendar, today) is None:
+    if today_if_running(when.calendar, today) is None:
         return when
     is_pattern = requirements.schedule and not requirements.first and (is_weekly(when.hours) or not requirements.dates)
     return _upcoming_times(when, requirements._replace(schedule=()).times if is_pattern else when.hours, today)
@@ -85,8 +92,8 @@ def _upcoming_times(when: DatedTimes, pattern: Hours, today: date) -> DatedTimes
         return None
     if pattern != hours and requested_times(calendar, pattern) & remaining_times == needed_times:
         hours = pattern
-    elif is_scheduled(hours) and is_weekly(hours):
-        hours = scheduled(tuple(span for span in spans_of(hours) if needed_times.overlaps(Times((span,)))), True)
+    elif has_weeks_per_meeting(hours) and is_weekly(hours):
+        hours = hours_from_spans(tuple(span for span in spans_of(hours) if needed_times.overlaps(Times((span,)))), True)
     if placed_times == needed_times:
         return DatedTimes(Times.of(hours), hours, calendar)
     if not hours:

@@ -8,15 +8,22 @@ from fractions import Fraction
 from typing import Final, NamedTuple, TypeVar
 
 from projections.rooms.domain.catalog import Room, positions_in
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_of, slots_in_common
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    parse_meeting_times,
+    slots_in_common,
+)
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
-from projections.rooms.domain.requested_dates import enrollments
+from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants
 
-WORKING_HOURS: Final = hours_of(f"{day} 08:00-20:00" for day in DAYS[:5])
+WORKING_HOURS: Final = parse_meeting_times(f"{day} 08:00-20:00" for day in DAYS[:5])
 
 _Key = TypeVar("_Key", bound=Hashable)
 
@@ -55,7 +62,7 @@ class Utilization(NamedTuple):
     filled: float | None
 
     @property
-    def share(self) -> float:
+    def used_fraction(self) -> float:
         """The fraction of the available time that is used."""
         return self.used / self.open if self.open else 0.0
 
@@ -73,10 +80,10 @@ class UtilizationQuery:
         proration = _Proration(past, term, hours)
         self.stays: Sequence[RoomUsage] = list(_room_usages(past, term, proration))
         self._closed_minutes = proration.closed_minutes()
-        self._minutes = SLOT_MINUTES * slots_in_common(hours, hours)
+        self._weekly_minutes = SLOT_MINUTES * slots_in_common(hours, hours)
         self._rooms = {usage.room for usage in self.stays}
 
-    def whole(self) -> Utilization:
+    def overall(self) -> Utilization:
         """Return the combined utilization of all rooms."""
         return self._utilization(self.stays, self._rooms)
 
@@ -117,7 +124,7 @@ class UtilizationQuery:
         seats = sum(seats for _, seats, _ in seat_samples)
         return Utilization(
             rooms=len({usage.room for usage in usages}),
-            open=sum(self._minutes - self._closed_minutes.get(room.id, 0) for room in open_rooms),
+            open=sum(self._weekly_minutes - self._closed_minutes.get(room.id, 0) for room in open_rooms),
             used=sum(usage.minutes for usage in usages),
             known=sum(minutes for minutes, _, _ in seat_samples),
             filled=sum(seats * fill_ratio for _, seats, fill_ratio in seat_samples) / seats if seats else None,
@@ -134,8 +141,8 @@ class _Proration:
         if (calendar := term_history.calendar_at(seq)) is not None:
             self._term_days, self._class_days = calendar.term_days, calendar.class_days
             return
-        holders = [holder for holder in history.holders(term_history, seq) if not holder.waits]
-        requirements = [history.wish_of(holder.row).fit or ANY for holder in holders]
+        holders = [holder for holder in history.room_occupants(term_history, seq) if not holder.waits]
+        requirements = [history.parameters_of(holder.row).fit or ANY for holder in holders]
         week_masks = [request.weeks for request in requirements]
         placement_times = [
             history.placed_times(row, room, seq)
@@ -165,17 +172,17 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
     term_history = history.terms[term]
     seq = term_history.last_seq or history.seq
     catalog = term_history.catalog_at(seq)
-    usable = catalog.every & ~term_history.closed_at(seq)
+    usable = catalog.every & ~term_history.closed_rooms_at(seq)
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield RoomUsage(room, None)
     for (position, row, waits, is_mobile), dated_times in occupants(history, term_history, seq, with_past=True):
         if waits:
             continue
-        assigned_room, requirements = catalog.rooms[position], history.wish_of(row).fit or ANY
-        faculty = history.faculties[history.asker_of(row).faculty_id]
+        assigned_room, requirements = catalog.rooms[position], history.parameters_of(row).fit or ANY
+        faculty = history.faculties[history.requester_of(row).faculty_id]
         is_shared = bool(requirements.hours) or dated_times.stored != ALWAYS
-        for seats, times in enrollments(requirements, dated_times.stored, dated_times.calendar):
+        for seats, times in times_by_enrollment(requirements, dated_times.stored, dated_times.calendar):
             minutes = proration.minutes(times, class_days_only=is_weekly(dated_times.hours))
             fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
             for part in assigned_room.parts or (assigned_room.id,):

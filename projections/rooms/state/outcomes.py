@@ -8,7 +8,7 @@ import msgpack
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.events import Denied, Reserved, fit_of
+from projections.rooms.events import Denied, Reserved, recorded_requirements_of
 from projections.rooms.policies.base import RoomSelection
 
 DENIED: Final = 0
@@ -71,7 +71,7 @@ def _pack_outcome(outcome: TransactionOutcome) -> bytes:
     Optional fields at the end are omitted while they have their default values. An outcome that uses no newer field
     thus has the same bytes as in older releases.
     """
-    requirements = outcome.fit.stored(shortest=1)
+    requirements = outcome.fit.to_stored(shortest=1)
     fields: tuple[Any, ...] = outcome[:_PLAIN_FIELDS]
     if outcome.now is not None:
         fields += requirements, outcome.now
@@ -94,13 +94,13 @@ class TermCommandOutcome(NamedTuple):
     changes: tuple[Any, ...] = ()
 
 
-def pack_act(act: TermCommandOutcome) -> bytes:
+def pack_admin_outcome(act: TermCommandOutcome) -> bytes:
     """Serialize the outcome of an administrative command, such as opening a term, so that it can be stored."""
     data: bytes = _pack(act)
     return data
 
 
-def unpack_act(data: bytes) -> TermCommandOutcome:
+def unpack_admin_outcome(data: bytes) -> TermCommandOutcome:
     """Deserialize the stored outcome of an administrative command, such as opening a term or correcting rooms."""
     return TermCommandOutcome(*msgpack.unpackb(data, use_list=False))
 
@@ -116,13 +116,13 @@ def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
         CONFIRMED, seq, reserved.program_id, reserved.term, reserved.asked_classrooms, reserved.asked_labs,
         reserved.partial, reserved.classrooms, reserved.labs, reserved.mobile,
     )  # fmt: skip
-    requirements = fit_of(reserved)
+    requirements = recorded_requirements_of(reserved)
     if requirements is None:
         data: bytes = _pack(fields)
     elif requirements == ANY:
         data = _pack((*fields, 0))
     else:
-        data = _pack((*fields, 0, requirements.stored(shortest=1)))  # as `_pack_outcome` does, with no release
+        data = _pack((*fields, 0, requirements.to_stored(shortest=1)))  # as `_pack_outcome` does, with no release
     return data
 
 
@@ -137,7 +137,7 @@ def pack_released(seq: int, kept: TransactionOutcome) -> bytes:
 def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
     """Serialize the outcome of a denied, rejected or expired transaction."""
     fields = ending, seq, asked.program_id, asked.term, asked.asked_classrooms, asked.asked_labs, asked.partial
-    if requirements := fit_of(asked):
+    if requirements := recorded_requirements_of(asked):
         return _pack_outcome(TransactionOutcome(*fields, fit=requirements))
     data: bytes = _pack(fields)
     return data

@@ -35,7 +35,7 @@ class UsageCounters:
         self.programs = 0
         self.active_programs = 0
 
-    def forget(self, term: int) -> None:
+    def subtract_term(self, term: int) -> None:
         """Subtract the transactions of a closed term."""
         self.transactions -= self.by_term.pop(term, 0)
 
@@ -78,7 +78,7 @@ class QuotaUsage:
         """
         return self.pairs.get((faculty_id, program_id)) or (self._faculties.get(faculty_id, _NO_USAGE), _NO_USAGE)
 
-    def of(self, faculty_id: int, program_id: int) -> Pair:
+    def counters_for_update(self, faculty_id: int, program_id: int) -> Pair:
         """Return the usage counters of a faculty and a program for updating, creating them if necessary."""
         pair = self.pairs.get((faculty_id, program_id))
         if pair is None:
@@ -86,9 +86,9 @@ class QuotaUsage:
             pair = self.pairs[faculty_id, program_id] = faculty, UsageCounters()
         return pair
 
-    def begin(self, term: int, faculty_id: int, program_id: int) -> Pair:
+    def count_transaction(self, term: int, faculty_id: int, program_id: int) -> Pair:
         """Count a new transaction against the quotas of a faculty and a program, and return their usage counters."""
-        pair = self.pairs.get((faculty_id, program_id)) or self.of(faculty_id, program_id)
+        pair = self.pairs.get((faculty_id, program_id)) or self.counters_for_update(faculty_id, program_id)
         faculty, program = pair
         if not program.transactions:
             faculty.active_programs += 1
@@ -99,7 +99,7 @@ class QuotaUsage:
         program.by_term[term] += 1
         return pair
 
-    def largest_faculty(self) -> int:
+    def most_programs_per_faculty(self) -> int:
         """Return the highest number of programs that one faculty has in open terms. Safe to call from any thread."""
         return max((faculty.active_programs for faculty in list(self._faculties.values())), default=0)
 
@@ -107,13 +107,13 @@ class QuotaUsage:
         """Decrement the faculty's number of pending proposals."""
         self._faculties[faculty_id].held -= 1
 
-    def forget(self, term: int) -> None:
+    def subtract_term(self, term: int) -> None:
         """Subtract the transactions of a closed term from every faculty and program, and drop unused counters."""
         for usage in self._faculties.values():
-            usage.forget(term)
+            usage.subtract_term(term)
         for ids in [ids for ids, (_, program) in self.pairs.items() if term in program.by_term]:
             faculty, program = self.pairs[ids]
-            program.forget(term)
+            program.subtract_term(term)
             if not program.transactions:
                 faculty.active_programs -= 1
                 self.active_programs -= 1

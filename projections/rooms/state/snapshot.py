@@ -12,7 +12,7 @@ from es.codec import Plain
 from projections.rooms.directory.state import Directory
 from projections.rooms.events import Reserved
 from projections.rooms.state.term import ClosedTermTotals, Term
-from projections.rooms.state.write_model import WriteModel, rooms_of, unsplit_rooms
+from projections.rooms.state.write_model import WriteModel, build_room_set, unsplit_rooms
 
 LAYOUT: Final = 4
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
@@ -92,23 +92,23 @@ def load(saved: Any) -> WriteModel:
         term.closed = int.from_bytes(closed_mask, "big")
         term.free &= ~term.closed
         term.is_listed, term.transactions = is_listed, transactions
-        term.opener = opener and state.shares.of(*opener)
+        term.opener = opener and state.shares.counters_for_update(*opener)
         if number in dates:
             term.restore_dates(dates[number])
-            state.link_neighbors(term)
+            state.link_overlapping_terms(term)
         for transaction in allocation_keys:
-            outcome = state.finished(*transaction)
+            outcome = state.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             term.allocate(unsplit_rooms(term, transaction, outcome), transaction)
         term.alerts = set(alerts)
     for seq, request_id, fields, deadline_us in holds:
         reserved_event = Reserved(*fields)
-        term = state.term_numbered(reserved_event.term)
-        rooms = rooms_of(
+        term = state.term_by_number(reserved_event.term)
+        rooms = build_room_set(
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
         term.hold(rooms)
-        state.holds.begin(request_id, reserved_event, term, rooms, seq, deadline_us)
+        state.holds.add_hold(request_id, reserved_event, term, rooms, seq, deadline_us)
     return state
 
 

@@ -17,9 +17,9 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.shared_rooms import same_rooms
-from projections.rooms.domain.term_calendar import TermCalendar, occupied, requested_times
-from projections.rooms.domain.transaction_ids import has_digest, session_key
+from projections.rooms.domain.shared_rooms import translate_room_mask
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
+from projections.rooms.domain.transaction_ids import has_digest, transaction_lookup_key
 from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable as Timetable
 
@@ -43,7 +43,7 @@ TransactionKey = tuple[int, str | bytes]
 
 
 def _key_order(key: TransactionKey) -> bytes:
-    return session_key(*key)
+    return transaction_lookup_key(*key)
 
 
 class SplitAllocation(NamedTuple):
@@ -100,7 +100,7 @@ class Term:
     in exactly one set (requirement A14).
 
     - `timetable`: the shared rooms
-    - `takers`: the length-prefixed `session_key` of each transaction with an allocation, in the order in which they got
+    - `takers`: the length-prefixed `transaction_lookup_key` of each transaction with an allocation, in the order in which they got
       their rooms; it includes allocations that have since been released
     - `long_ids`: the full request id for each of those keys that holds only a hash of a long id
     - `shared_classrooms`, `shared_labs`: single rooms allocated by the hour, counted once per allocation
@@ -173,30 +173,30 @@ class Term:
             for mask, times in self.occupied_by(split):
                 self.timetable.take_during(mask, times)
         for room, times in self.closures.items():
-            self.timetable.take_during(1 << room, occupied(calendar, times))
+            self.timetable.take_during(1 << room, times_within_term(calendar, times))
         self.alerts.clear()
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
     def occupied_by(self, split: SplitAllocation) -> Iterator[tuple[int, Times]]:
         """Yield the bitmask of each room of a split allocation, and the times at which it is in use."""
         for room, times, _ in split.placements:
-            yield self.catalog.bits[room], occupied(self.calendar, times, split.is_weekly)
+            yield self.catalog.bits[room], times_within_term(self.calendar, times, split.is_weekly)
 
-    def add_split(self, taker: TransactionKey, split: SplitAllocation) -> None:
+    def add_split_allocation(self, taker: TransactionKey, split: SplitAllocation) -> None:
         self.split[taker] = split
         for mask, times in self.occupied_by(split):
             self.timetable.take_during(mask, times)
             self.free &= ~mask
         self._adjust_split_counters(split, 1)
 
-    def remove_split(self, taker: TransactionKey) -> None:
+    def remove_split_allocation(self, taker: TransactionKey) -> None:
         """Free the rooms that an allocation has for only some of its times, if there are any."""
         if (split := self.split.pop(taker, None)) is not None:
             for mask, times in self.occupied_by(split):
-                self.free |= self.timetable.leave_during(mask, times)
+                self.free |= self.timetable.vacate_during(mask, times)
             self._adjust_split_counters(split, -1)
 
-    def add_past(self, transaction: TransactionKey, past: SplitAllocation) -> None:
+    def add_past_meetings(self, transaction: TransactionKey, past: SplitAllocation) -> None:
         """Keep the rooms of the meetings that an allocation had before it was released."""
         self.past[transaction] = past
         for mask, times in self.occupied_by(past):
@@ -207,7 +207,7 @@ class Term:
         """Give a `reinstatable` allocation its split placements, and the `rooms` that it had at all its times."""
         if (past := self.past.pop(transaction, None)) is not None:
             for mask, times in self.occupied_by(past):
-                self.timetable.leave_during(mask, times)
+                self.timetable.vacate_during(mask, times)
         split = self.reinstatable.pop(transaction)
         splits = {transaction: split} if split.placements else {}
         self.correct([(RoomSet(0, 0, 0, 0), rooms, transaction)], 0, 0, splits)
@@ -215,12 +215,14 @@ class Term:
     def _forget_past_of_removed_rooms(self, catalog: Catalog) -> None:
         for transaction, past_placements in list(self.past.items()):
             for mask, times in self.occupied_by(self.past.pop(transaction)):
-                self.timetable.leave_during(mask, times)
+                self.timetable.vacate_during(mask, times)
             remaining_placements = tuple(
-                placement for placement in past_placements.placements if catalog.has_still(placement.room, self.catalog)
+                placement
+                for placement in past_placements.placements
+                if catalog.has_unchanged_room(placement.room, self.catalog)
             )
             if remaining_placements:
-                self.add_past(transaction, past_placements._replace(placements=remaining_placements))
+                self.add_past_meetings(transaction, past_placements._replace(placements=remaining_placements))
 
     def _adjust_split_counters(self, split: SplitAllocation, sign: int) -> None:
         rooms = [self.catalog.bits[placement.room] for placement in split.placements]
@@ -230,22 +232,22 @@ class Term:
     def add_closure(self, room: int, times: Times) -> None:
         """Close a single room at some times. It must have no closure yet."""
         self.closures[room] = times
-        self.timetable.take_during(1 << room, occupied(self.calendar, times))
+        self.timetable.take_during(1 << room, times_within_term(self.calendar, times))
         self.free &= ~(1 << room)
 
     def remove_closure(self, room: int) -> None:
         if (times := self.closures.pop(room, None)) is not None:
-            self.free |= self.timetable.leave_during(1 << room, occupied(self.calendar, times))
+            self.free |= self.timetable.vacate_during(1 << room, times_within_term(self.calendar, times))
 
     @property
-    def is_untouched(self) -> bool:
+    def is_unused(self) -> bool:
         """Whether this term has no requests and no closed rooms yet.
 
         Events identify a room by its index in the catalog, so the catalog may be reordered only while this is true.
         """
         return not self.transactions and not self.closed and not self.closures
 
-    def begin(self, pair: Pair) -> None:
+    def count_transaction(self, pair: Pair) -> None:
         """Count a new transaction in this term.
 
         `pair` holds the quota counters of the requesting faculty and program. If this request caused the term to be
@@ -262,10 +264,12 @@ class Term:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
         free_mask = self.free | self.timetable.free_at(hours) if hours else self.free
         return (
-            free_mask & ~self.taken_by_neighbors(requested_times(self.calendar, hours)) if self.neighbors else free_mask
+            free_mask & ~self.taken_by_other_terms(requested_times(self.calendar, hours))
+            if self.neighbors
+            else free_mask
         )
 
-    def taken_by_neighbors(self, times: Times) -> int:
+    def taken_by_other_terms(self, times: Times) -> int:
         """Return the single rooms that another term has held, booked or closed at some of these times.
 
         Only decisions consult this. Applying an event does not, because older logs may contain such collisions.
@@ -273,9 +277,9 @@ class Term:
         taken_rooms = 0
         for neighbor in self.neighbors:
             assert self.calendar is not None and neighbor.calendar is not None
-            if shared_times := self.calendar.convert(times, neighbor.calendar):
+            if shared_times := self.calendar.convert_to_calendar(times, neighbor.calendar):
                 free_mask = neighbor.free | neighbor.timetable.free_during(shared_times)
-                taken_rooms |= same_rooms(neighbor.catalog.every & ~free_mask, neighbor.catalog, self.catalog)
+                taken_rooms |= translate_room_mask(neighbor.catalog.every & ~free_mask, neighbor.catalog, self.catalog)
         return taken_rooms
 
     def hold(self, rooms: RoomSet) -> None:
@@ -290,9 +294,9 @@ class Term:
             self.held_classrooms += rooms.classrooms
             self.held_labs += rooms.labs
             self.mobile += rooms.mobile
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
-    def relist(self, catalog: Catalog) -> None:
+    def replace_catalog(self, catalog: Catalog) -> None:
         """Replace the term's catalog. Rooms that are in use must keep their index in the new catalog."""
         for room in [room for room in self.closures if not catalog.every >> room & 1]:
             self.remove_closure(room)
@@ -303,7 +307,7 @@ class Term:
         self.closed &= catalog.every
         self.free = self._unused_rooms()
         self.alerts.clear()
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
     def correct(
         self,
@@ -321,10 +325,10 @@ class Term:
         for room in positions_in(closed | reopened):
             self.remove_closure(room)
         for old_rooms, _, transaction in changes:
-            self.remove_split(transaction)
+            self.remove_split_allocation(transaction)
             self._adjust_counters(old_rooms, -1)
             if old_rooms.hours:
-                self.timetable.leave(old_rooms.mask, old_rooms.hours)
+                self.timetable.vacate_rooms(old_rooms.mask, old_rooms.hours)
             else:
                 self.confirmed &= ~old_rooms.mask
         for _, rooms, _ in changes:
@@ -334,7 +338,7 @@ class Term:
             else:
                 self.confirmed |= rooms.mask
         for transaction, split_allocation in (split or {}).items():
-            self.add_split(transaction, split_allocation)
+            self.add_split_allocation(transaction, split_allocation)
         for room, times in (closures or {}).items():
             self.add_closure(room, times)
         has_rooms_by_key = {
@@ -347,9 +351,9 @@ class Term:
         self.closed = (self.closed | closed) & ~reopened
         self.free = self._unused_rooms()
         self.alerts.clear()
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
-    def each_taker(self) -> Iterator[bytes]:
+    def allocation_keys(self) -> Iterator[bytes]:
         """Yield the lookup key of each transaction that got rooms in this term, even if it later released them."""
         end = 0
         while end < len(self.takers):
@@ -359,7 +363,7 @@ class Term:
 
     def _key_of(self, transaction: TransactionKey) -> bytes:
         """Return a transaction's lookup key, and remember its id if the key holds only a digest."""
-        key = session_key(*transaction)
+        key = transaction_lookup_key(*transaction)
         if isinstance(transaction[1], str) and has_digest(key):
             self.long_ids[key] = transaction[1]
         return key
@@ -371,7 +375,7 @@ class Term:
     def _remove_allocation_keys(self, keys: Collection[bytes]) -> None:
         size = self.takers[0] + 1 if self.takers else 1
         if self.takers[::size].strip(self.takers[:1]):  # the keys differ in length
-            other_keys = [key for key in self.each_taker() if key not in keys]
+            other_keys = [key for key in self.allocation_keys() if key not in keys]
             self.takers = bytearray()
             for key in other_keys:
                 self._add_allocation_key(key)
@@ -399,7 +403,7 @@ class Term:
 
     def confirm(self, rooms: RoomSet, taker: TransactionKey = (0, "")) -> None:
         """Turn held rooms into a confirmed allocation of the transaction `taker`."""
-        self._leave_hold(rooms)
+        self._subtract_hold(rooms)
         self._add_allocation_key(self._key_of(taker))
         if rooms.hours:
             self._adjust_counters(rooms, 1)
@@ -407,7 +411,7 @@ class Term:
             self.confirmed |= rooms.mask
             self.confirmed_classrooms += rooms.classrooms
             self.confirmed_labs += rooms.labs
-            self._assert_conserved()
+            self._assert_rooms_conserved()
 
     def allocate(self, rooms: RoomSet, transaction: TransactionKey) -> None:
         """Confirm free rooms at once, with the same result as `hold` followed by `confirm`."""
@@ -419,11 +423,11 @@ class Term:
             self.confirmed |= rooms.mask
         self._adjust_counters(rooms, 1)
         self._add_allocation_key(self._key_of(transaction))
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
     def drop_hold(self, rooms: RoomSet) -> None:
         """Free the rooms that were held for a proposal."""
-        self._leave_hold(rooms)
+        self._subtract_hold(rooms)
         self._free(rooms)
 
     def release(self, rooms: RoomSet) -> None:
@@ -436,12 +440,12 @@ class Term:
             self.confirmed_labs -= rooms.labs
         self._free(rooms)
 
-    def closure(self, seq: int) -> ClosedTermTotals:
+    def closing_totals(self, seq: int) -> ClosedTermTotals:
         """Return the numbers of confirmed rooms and pending proposals that end if event `seq` closes the term now."""
         classrooms, labs = self.shared_classrooms, self.shared_labs
         return ClosedTermTotals(seq, self.confirmed_classrooms + classrooms, self.confirmed_labs + labs, self.holds)
 
-    def _leave_hold(self, rooms: RoomSet) -> None:
+    def _subtract_hold(self, rooms: RoomSet) -> None:
         self.holds -= 1
         if not rooms.hours:
             self.held ^= rooms.mask
@@ -450,14 +454,14 @@ class Term:
 
     def _free(self, rooms: RoomSet) -> None:
         if rooms.hours:
-            self.free |= self.timetable.leave(rooms.mask, rooms.hours)
+            self.free |= self.timetable.vacate_rooms(rooms.mask, rooms.hours)
         else:
             self.free |= rooms.mask
             self.mobile -= rooms.mobile
         self.alerts.clear()
-        self._assert_conserved()
+        self._assert_rooms_conserved()
 
-    def _assert_conserved(self) -> None:
+    def _assert_rooms_conserved(self) -> None:
         """Assert that every room is exactly one of free, held, confirmed, closed and shared, and that counters agree.
 
         Only the labs are totalled separately: if the total of all rooms and that of the labs are right, so is that of
@@ -499,7 +503,7 @@ class Term:
             None if self.calendar is None else self.calendar.to_plain(),
             _splits_to_plain(self.split),
             tuple((room, self.closures[room].spans) for room in sorted(self.closures)),
-            tuple((key, self.requested[key].stored(shortest=len(ANY))) for key in requested),
+            tuple((key, self.requested[key].to_stored(shortest=len(ANY))) for key in requested),
             *([_splits_to_plain(self.past)] if self.past or self.reinstatable else ()),
             *([_splits_to_plain(self.reinstatable)] if self.reinstatable else ()),
         )
@@ -509,9 +513,9 @@ class Term:
         calendar, split, closures, requested, *released = plain
         self.timetable = Timetable(calendar and TermCalendar.from_plain(*calendar))
         for key, allocation in _splits_from_plain(split):
-            self.add_split(key, allocation)
+            self.add_split_allocation(key, allocation)
         for key, allocation in _splits_from_plain(chain(*released[:1])):
-            self.add_past(key, allocation)
+            self.add_past_meetings(key, allocation)
         self.reinstatable = dict(_splits_from_plain(chain(*released[1:])))
         for room, spans in closures:
             self.add_closure(room, Times(spans))

@@ -15,7 +15,7 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
     each_week,
-    is_scheduled,
+    has_weeks_per_meeting,
     meetings,
     slots,
     weeks_in,
@@ -43,43 +43,51 @@ class Timetable:
     indexed by slot. Everything else is stored as the spans in which it takes effect under `calendar`.
     """
 
-    __slots__ = ("_allocations", "_any_week", "_spans", "_starts", "_taken", "calendar", "rooms")
+    __slots__ = (
+        "_allocation_counts",
+        "_rooms_by_span",
+        "_rooms_by_week_and_slot",
+        "_rooms_in_any_week",
+        "_start_slot_mask",
+        "calendar",
+        "rooms",
+    )
 
     def __init__(self, calendar: TermCalendar | None = None) -> None:
         self.rooms = 0
         self.calendar = calendar
-        self._spans: dict[int, dict[Span, int]] = {}
+        self._rooms_by_span: dict[int, dict[Span, int]] = {}
         """The occupied rooms by weekday and span."""
-        self._taken: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
+        self._rooms_by_week_and_slot: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
         """The occupied rooms by week and slot. Week 0 holds the allocations that apply every week."""
-        self._any_week: dict[int, int] = {}
+        self._rooms_in_any_week: dict[int, int] = {}
         """The union of all individual weeks by slot, which speeds up requests that need every week."""
-        self._starts = 0
+        self._start_slot_mask = 0
         """A bitmask of the slots in which an indexed meeting begins, or once did."""
-        self._allocations: Counter[int] = Counter()
+        self._allocation_counts: Counter[int] = Counter()
         """The number of allocations of each single room, keyed by position (bits would collide in the hash table)."""
 
     def free_at(self, hours: Hours) -> int:
         """Return the bitmask of the rooms allocated by the hour that are free at all of the given times."""
-        if self._spans or not self._is_indexed(hours):
+        if self._rooms_by_span or not self._is_indexed(hours):
             return self.free_during(requested_times(self.calendar, hours))
         occupied_rooms, weeks = 0, weeks_in(hours)
-        by_week = map(self._taken.get, each_week(weeks)) if weeks else (self._any_week,)
-        for by_slot in filter(None, (self._taken.get(0), *by_week)):
-            for slot in _slots_to_check(hours, self._starts):
+        by_week = map(self._rooms_by_week_and_slot.get, each_week(weeks)) if weeks else (self._rooms_in_any_week,)
+        for by_slot in filter(None, (self._rooms_by_week_and_slot.get(0), *by_week)):
+            for slot in _slots_to_check(hours, self._start_slot_mask):
                 occupied_rooms |= by_slot.get(slot, 0)
         return self.rooms & ~occupied_rooms
 
     def free_during(self, times: Times) -> int:
-        """Return the rooms allocated by the hour that are free at `times`, a result of `term_calendar.occupied`."""
+        """Return the rooms allocated by the hour that are free at `times`, a result of `term_calendar.times_within_term`."""
         occupied_rooms = 0
         for start, end, weeks in times.spans:
             day = start // SLOTS_A_DAY
-            for (first, last, span_weeks), rooms in self._spans.get(day, {}).items():
+            for (first, last, span_weeks), rooms in self._rooms_by_span.get(day, {}).items():
                 if span_weeks & weeks and first < end and start < last:
                     occupied_rooms |= rooms
             class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[day]
-            for week, by_slot in self._taken.items():
+            for week, by_slot in self._rooms_by_week_and_slot.items():
                 if (week or class_weeks) & weeks:
                     for slot in range(start, end):
                         occupied_rooms |= by_slot.get(slot, 0)
@@ -89,11 +97,11 @@ class Timetable:
         """Return rooms that one booking occupies at some time of `span` in each of its weeks."""
         start, end, weeks = span
         day, occupied_rooms = start // SLOTS_A_DAY, 0
-        for (first, last, span_weeks), rooms in self._spans.get(day, {}).items():
+        for (first, last, span_weeks), rooms in self._rooms_by_span.get(day, {}).items():
             if not weeks & ~span_weeks and first < end and start < last:
                 occupied_rooms |= rooms
         if self.calendar is None or not weeks & ~self.calendar.class_days[day]:
-            weekly = self._taken.get(0, {})
+            weekly = self._rooms_by_week_and_slot.get(0, {})
             for slot in range(start, end):
                 occupied_rooms |= weekly.get(slot, 0)
         return occupied_rooms
@@ -102,25 +110,25 @@ class Timetable:
         """Add a placement or a closure, asserting that none of its rooms is occupied at these times."""
         assert not rooms & self.rooms & ~self.free_during(times), "a room is granted twice at the same hour"
         for span in times.spans if rooms else ():
-            by_span = self._spans.setdefault(span[0] // SLOTS_A_DAY, {})
+            by_span = self._rooms_by_span.setdefault(span[0] // SLOTS_A_DAY, {})
             by_span[span] = by_span.get(span, 0) | rooms
         self._increment_allocations(rooms)
 
-    def leave_during(self, rooms: int, times: Times) -> int:
+    def vacate_during(self, rooms: int, times: Times) -> int:
         """Remove what `take_during` added, and return those of its rooms that have no other allocation."""
         for span in times.spans if rooms else ():
-            by_span = self._spans[day := span[0] // SLOTS_A_DAY]
+            by_span = self._rooms_by_span[day := span[0] // SLOTS_A_DAY]
             assert by_span[span] & rooms == rooms, "an allocation released a room that it does not have"
             by_span[span] ^= rooms
             if not by_span[span]:
                 del by_span[span]
             if not by_span:
-                del self._spans[day]
+                del self._rooms_by_span[day]
         return self._decrement_allocations(rooms)
 
     def _is_indexed(self, hours: Hours) -> bool:
         if self.calendar is None:
-            return not is_scheduled(hours)
+            return not has_weeks_per_meeting(hours)
         days = self.calendar.class_days
         return not weeks_in(hours) and (all(days) or all(days[start // SLOTS_A_DAY] for start in hours[::2]))
 
@@ -130,56 +138,62 @@ class Timetable:
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
-        week_entries = (*self._week_entries(hours), self._any_week) if weeks_in(hours) else (self._taken[0],)
+        week_entries = (
+            (*self._week_entries(hours), self._rooms_in_any_week)
+            if weeks_in(hours)
+            else (self._rooms_by_week_and_slot[0],)
+        )
         for start, end in meetings(hours):
-            self._starts |= 1 << start
+            self._start_slot_mask |= 1 << start
             for by_slot in week_entries:
                 for slot in range(start, end):
                     by_slot[slot] = by_slot.get(slot, 0) | rooms
         self._increment_allocations(rooms)
 
-    def leave(self, rooms: int, hours: Hours) -> int:
+    def vacate_rooms(self, rooms: int, hours: Hours) -> int:
         """Remove an allocation, and return those of its rooms that have no other allocation."""
         if not rooms:  # an allocation without rooms has no entries after the timetable is rebuilt
             return 0
         if not self._is_indexed(hours):
-            return self.leave_during(rooms, requested_times(self.calendar, hours))
+            return self.vacate_during(rooms, requested_times(self.calendar, hours))
         for by_slot in self._week_entries(hours):
             for slot in slots(hours):
                 assert by_slot[slot] & rooms == rooms, "an allocation released a room that it does not have"
                 by_slot[slot] ^= rooms
         if weeks_in(hours):
-            weekly = [by_slot for week, by_slot in self._taken.items() if week]
+            weekly = [by_slot for week, by_slot in self._rooms_by_week_and_slot.items() if week]
             for slot in slots(hours):
-                self._any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
+                self._rooms_in_any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
         return self._decrement_allocations(rooms)
 
     def _increment_allocations(self, room_mask: int) -> None:
         for room in positions_in(room_mask):
-            self._allocations[room] += 1
+            self._allocation_counts[room] += 1
         self.rooms |= room_mask
 
     def _decrement_allocations(self, room_mask: int) -> int:
-        self._allocations.subtract(positions_in(room_mask))
-        unused_rooms = sum(1 << room for room in positions_in(room_mask) if not self._allocations[room])
+        self._allocation_counts.subtract(positions_in(room_mask))
+        unused_rooms = sum(1 << room for room in positions_in(room_mask) if not self._allocation_counts[room])
         self.rooms ^= unused_rooms
         return unused_rooms
 
     def _week_entries(self, hours: Hours) -> Sequence[dict[int, int]]:
         """Return the occupancy map (time slot to rooms) of each term week in which the meetings take place."""
-        return [self._taken[week] for week in each_week(weeks_in(hours)) or (0,)]
+        return [self._rooms_by_week_and_slot[week] for week in each_week(weeks_in(hours)) or (0,)]
 
     def copy(self) -> Timetable:
         """Return an independent copy for trying out changes."""
         duplicate = Timetable(self.calendar)
-        duplicate._spans = {day: by_span.copy() for day, by_span in self._spans.items()}
-        duplicate.rooms, duplicate._any_week, duplicate._allocations = (
+        duplicate._rooms_by_span = {day: by_span.copy() for day, by_span in self._rooms_by_span.items()}
+        duplicate.rooms, duplicate._rooms_in_any_week, duplicate._allocation_counts = (
             self.rooms,
-            self._any_week.copy(),
-            self._allocations.copy(),
+            self._rooms_in_any_week.copy(),
+            self._allocation_counts.copy(),
         )
-        duplicate._starts = self._starts
-        duplicate._taken.update((week, by_slot.copy()) for week, by_slot in self._taken.items())
+        duplicate._start_slot_mask = self._start_slot_mask
+        duplicate._rooms_by_week_and_slot.update(
+            (week, by_slot.copy()) for week, by_slot in self._rooms_by_week_and_slot.items()
+        )
         return duplicate
 
     def to_plain(self, size: int) -> Plain:
@@ -189,5 +203,5 @@ class Timetable:
         """
         return tuple(
             (week.bit_length() * SLOTS_A_WEEK + slot, rooms.to_bytes(size, "big"))
-            for week, by_slot in sorted(self._taken.items()) for slot, rooms in sorted(by_slot.items()) if rooms
+            for week, by_slot in sorted(self._rooms_by_week_and_slot.items()) for slot, rooms in sorted(by_slot.items()) if rooms
         )  # fmt: skip

@@ -28,9 +28,15 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
-from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX, act_key, has_digest, session_key, taker_of
+from projections.rooms.domain.transaction_ids import (
+    ACT_KEY_PREFIX,
+    admin_command_key,
+    decode_lookup_key,
+    has_digest,
+    transaction_lookup_key,
+)
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.policies.base import corrected as corrected
+from projections.rooms.policies.base import apply_room_moves as apply_room_moves
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold, Holds
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome
@@ -61,7 +67,7 @@ class CurrentAllocation(NamedTuple):
     hours: Hours = ()
 
     @property
-    def verb(self) -> str:
+    def occupancy_phrase(self) -> str:
         """The words before the program's name in an error message about an occupied room.
 
         They are "it is held for" while the proposal is unanswered, and "it belongs to" once it is confirmed.
@@ -95,7 +101,7 @@ class WriteModel:
         self.sessions = SessionTable()
         self.shares = QuotaUsage()
         self._terms_by_number: dict[int, Term] = {}
-        self._recorders: dict[str, Recorder] = {
+        self._event_handlers: dict[str, Recorder] = {
             "CatalogAdopted": self._on_catalog_adopted,
             "TermOpened": self._on_term_opened,
             "TermRelisted": self._on_term_relisted,
@@ -116,11 +122,11 @@ class WriteModel:
         }
 
     @property
-    def terms_ever(self) -> int:
+    def opened_term_count(self) -> int:
         """The number of terms opened so far, which is also the number of the latest term."""
         return len(self.terms) + len(self.closed_terms)
 
-    def term_numbered(self, number: int) -> Term:
+    def term_by_number(self, number: int) -> Term:
         """Return the open term with this number."""
         return self._terms_by_number[number]
 
@@ -140,7 +146,7 @@ class WriteModel:
         other_terms = (term for term in self.terms.values() if term.name != name)
         return [term for term in other_terms if term.calendar is not None and term.calendar.overlaps(calendar)]
 
-    def link_neighbors(self, term: Term) -> None:
+    def link_overlapping_terms(self, term: Term) -> None:
         """Update the `neighbors` of all terms after this one got new dates or was closed."""
         for neighbor in term.neighbors:
             neighbor.neighbors.remove(term)
@@ -148,18 +154,18 @@ class WriteModel:
         for neighbor in term.neighbors:
             insort(neighbor.neighbors, term, key=attrgetter("number"))
 
-    def finished(self, faculty_id: int, request_id: str | bytes) -> TransactionOutcome | None:
+    def find_outcome(self, faculty_id: int, request_id: str | bytes) -> TransactionOutcome | None:
         """Return the outcome of a transaction, or None if it is unknown, still pending or in a closed term."""
-        packed_bytes = self.sessions.get(session_key(faculty_id, request_id))
+        packed_bytes = self.sessions.get(transaction_lookup_key(faculty_id, request_id))
         return None if packed_bytes is None else outcomes.unpack(packed_bytes)
 
     def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
         """Yield the confirmed allocations of a term, followed by its pending proposals."""
-        for (faculty_id, request_id), outcome in self.confirmed(term):
+        for (faculty_id, request_id), outcome in self.confirmed_outcomes(term):
             yield CurrentAllocation(
                 faculty_id, request_id, outcome.program_id, outcome.positions, is_held=False, hours=outcome.hours
             )
-        for hold in self.holds.of_term(term):
+        for hold in self.holds.holds_in_term(term):
             reserved_event = hold.reserved
             positions = reserved_event.classrooms + reserved_event.labs + reserved_event.mobile
             yield CurrentAllocation(
@@ -171,50 +177,50 @@ class WriteModel:
                 hours=reserved_event.times,
             )
 
-    def confirmed(
+    def confirmed_outcomes(
         self, term: Term, faculty_id: int | None = None
     ) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
         """Yield the transactions with unreleased confirmed rooms in a term, in the order in which they got the rooms.
 
         `faculty_id` restricts the result to one faculty.
         """
-        for key in term.each_taker():
-            transaction = taker_of(key, term.long_ids)
+        for key in term.allocation_keys():
+            transaction = decode_lookup_key(key, term.long_ids)
             if faculty_id in (None, transaction[0]):
-                outcome = self.finished(*transaction)
+                outcome = self.find_outcome(*transaction)
                 assert outcome is not None, "an allocation in an open term has no stored outcome"
                 if not outcome.released_seq:
                     yield transaction, outcome
 
     def confirmed_keys(self, term: Term) -> tuple[TransactionKey, ...]:
-        """Return the transactions that `confirmed` yields, without the cost of rebuilding their outcomes."""
+        """Return the transactions that `confirmed_outcomes` yields, without the cost of rebuilding their outcomes."""
         transactions = []
-        for key in term.each_taker():
+        for key in term.allocation_keys():
             packed_bytes = self.sessions.get(key)
             assert packed_bytes is not None, "an allocation in an open term has no stored outcome"
             if not outcomes.is_released(packed_bytes):
-                transactions.append(taker_of(key, term.long_ids))
+                transactions.append(decode_lookup_key(key, term.long_ids))
         return tuple(transactions)
 
-    def finished_in(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+    def outcomes_in(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
         """Yield a term's finished transactions, in no defined order. Those with long ids count only if confirmed."""
         for key, packed_bytes in self.sessions.items_in(term.number):
             if not key.startswith(ACT_KEY_PREFIX) and (not has_digest(key) or key in term.long_ids):
-                yield taker_of(key, term.long_ids), outcomes.unpack(packed_bytes)
+                yield decode_lookup_key(key, term.long_ids), outcomes.unpack(packed_bytes)
 
-    def without_rooms(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
-        """Yield the unreleased transactions that corrections have left without any room, which `confirmed` omits."""
-        stored_commands = map(outcomes.unpack_act, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
+    def outcomes_without_rooms(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+        """Yield the unreleased transactions that corrections have left without any room, which `confirmed_outcomes` omits."""
+        stored_commands = map(outcomes.unpack_admin_outcome, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
         vacating = {change[:2] for command in stored_commands for change in command.changes if change[3] is None}
-        for transaction in sorted(vacating, key=lambda key: session_key(*key)):
-            outcome = self.finished(*transaction)
+        for transaction in sorted(vacating, key=lambda key: transaction_lookup_key(*key)):
+            outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             if not outcome.released_seq and not self.placements(transaction)[1]:
                 yield transaction, outcome
 
     def placements(self, taker: TransactionKey) -> tuple[Requirements, Placements]:
         """Return the current requirements and placements of a confirmed, unreleased allocation."""
-        outcome = self.finished(*taker)
+        outcome = self.find_outcome(*taker)
         assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
         return outcome.fit, placements_of(outcome, self._terms_by_number[outcome.term].split.get(taker))
 
@@ -227,35 +233,37 @@ class WriteModel:
             )
             for room in allocation.positions:
                 yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
-        for transaction, past_placements in sorted(term.past.items(), key=lambda item: session_key(*item[0])):
-            outcome = self.finished(*transaction)
+        for transaction, past_placements in sorted(
+            term.past.items(), key=lambda item: transaction_lookup_key(*item[0])
+        ):
+            outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             positions = tuple(placement.room for placement in past_placements.placements)
             allocation = CurrentAllocation(*transaction, outcome.program_id, positions, False, outcome.hours)
             for room, times, _ in past_placements.placements:
                 yield allocation, room, times
 
-    def requested(self, taker: TransactionKey, stored: TransactionOutcome) -> Requirements:
+    def original_requirements(self, taker: TransactionKey, stored: TransactionOutcome) -> Requirements:
         """Return the requirements with which a request was made, before any amendment."""
         return self._terms_by_number[stored.term].requested.get(taker, stored.fit)
 
-    def act(self, actor: str, request_id: str | bytes) -> TermCommandOutcome | None:
+    def find_admin_outcome(self, actor: str, request_id: str | bytes) -> TermCommandOutcome | None:
         """Return the stored outcome of an administrative command, such as a correction, to answer a retry.
 
         Return None if the command is new or its term has been closed.
         """
-        packed_bytes = self.sessions.get(act_key(actor, request_id))
-        return None if packed_bytes is None else outcomes.unpack_act(packed_bytes)
+        packed_bytes = self.sessions.get(admin_command_key(actor, request_id))
+        return None if packed_bytes is None else outcomes.unpack_admin_outcome(packed_bytes)
 
-    def record(self, event: Event, seq: int, ts_us: int) -> None:
+    def apply_event(self, event: Event, seq: int, ts_us: int) -> None:
         """Apply one event to the state. Raises UnknownEvent."""
         name, version, _, _, body = event
         if version != _VERSIONS.get(name):
             added_defaults = _ADDED.get((name, version))  # fast path, equivalent to the upcaster
-            body = UPCASTER.current(name, version, body) if added_defaults is None else body + added_defaults
-        self._recorders[name](event, body, seq, ts_us)
+            body = UPCASTER.to_latest_version(name, version, body) if added_defaults is None else body + added_defaults
+        self._event_handlers[name](event, body, seq, ts_us)
 
-    def record_pair(self, first: Event, second: Event, seq: int) -> bool:
+    def apply_event_pair(self, first: Event, second: Event, seq: int) -> bool:
         """Apply a proposal, event `seq`, and its immediate confirmation, without creating a hold in between.
 
         Return False, and change nothing, for any other two events.
@@ -272,13 +280,13 @@ class WriteModel:
         if second.request_id != request_id or second.body != (faculty_id,) or self.holds.find_all(request_id):
             return False
         term = self._terms_by_number[reserved_event.term]
-        rooms = rooms_of(
+        rooms = build_room_set(
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
         term.allocate(rooms, (faculty_id, request_id))
-        term.begin(self.shares.begin(term.number, faculty_id, reserved_event.program_id))
+        term.count_transaction(self.shares.count_transaction(term.number, faculty_id, reserved_event.program_id))
         outcome = outcomes.pack_confirmed(seq + 1, reserved_event)
-        self.sessions.add(term.number, session_key(faculty_id, request_id), outcome)
+        self.sessions.add(term.number, transaction_lookup_key(faculty_id, request_id), outcome)
         return True
 
     def _on_catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
@@ -290,7 +298,7 @@ class WriteModel:
         for term in reversed(self.terms.values()):
             if term.catalog.catalog_id == catalog_id:
                 return term.catalog
-        catalog = Catalog.from_rows(self._rows(catalog_id))
+        catalog = Catalog.from_rows(self._catalog_rows(catalog_id))
         assert catalog.catalog_id == catalog_id, "the stored catalog does not match its id"
         return catalog
 
@@ -302,12 +310,12 @@ class WriteModel:
         _, catalog_id = replaced_catalogs[bisect_left(replaced_catalogs, (seq,))]
         return _unpacked_catalog(self.catalogs[catalog_id])
 
-    def _rows(self, catalog_id: str) -> CatalogRows:
+    def _catalog_rows(self, catalog_id: str) -> CatalogRows:
         return CatalogRows(*msgpack.unpackb(self.catalogs[catalog_id], use_list=False))
 
     def _on_term_opened(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         record = events.TermOpened._make(body)
-        assert record.number == self.terms_ever + 1 and record.term not in self.closed_terms
+        assert record.number == self.opened_term_count + 1 and record.term not in self.closed_terms
         term = Term(record.term, record.number, self.catalog(record.catalog_id))
         self.add_term(term)
         self.sessions.open_scope(term.number)
@@ -319,15 +327,17 @@ class WriteModel:
         number, catalog_id, listed_id, _ = body
         term = self._terms_by_number[number]
         self.replaced_catalogs.setdefault(number, []).append((seq, term.catalog.catalog_id))
-        term.relist(self.catalog(catalog_id))
+        term.replace_catalog(self.catalog(catalog_id))
         self._store_command(event, TermCommandOutcome(seq, number, listed_id))
 
     def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number[body[0]]
-        allocations = [unsplit_rooms(term, transaction, outcome) for transaction, outcome in self.confirmed(term)]
-        allocations += [hold.rooms for hold in self.holds.of_term(term)]
+        allocations = [
+            unsplit_rooms(term, transaction, outcome) for transaction, outcome in self.confirmed_outcomes(term)
+        ]
+        allocations += [hold.rooms for hold in self.holds.holds_in_term(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
-        self.link_neighbors(term)
+        self.link_overlapping_terms(term)
         if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
             self._store_command(event, TermCommandOutcome(seq, term.number, None))
 
@@ -336,20 +346,21 @@ class WriteModel:
         term = self._terms_by_number[record.number]
         room_changes, split = [], {}
         for transaction, (requirements, placements, _) in allocations_after(record, self.placements).items():
-            outcome, hours = self.finished(*transaction), requirements.times
+            outcome, hours = self.find_outcome(*transaction), requirements.times
             assert outcome is not None
             full_placements = [placement for placement in placements if placement.times == Times.of(hours)]
             if len(full_placements) < len(placements):
                 split[transaction] = SplitAllocation(
                     tuple(placement for placement in placements if placement not in full_placements), is_weekly(hours)
                 )
-            new_rooms = rooms_of(term, *selection_of(term.catalog, full_placements), hours)
+            new_rooms = build_room_set(term, *selection_of(term.catalog, full_placements), hours)
             room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
             if requirements != outcome.fit:
                 term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
             selection = RoomSelection(*selection_of(term.catalog, placements))
             self.sessions.replace(
-                session_key(*transaction), outcomes.pack_corrected(outcome._replace(fit=requirements), selection)
+                transaction_lookup_key(*transaction),
+                outcomes.pack_corrected(outcome._replace(fit=requirements), selection),
             )
         closures = closures_after(record, term.catalog, term.closed_times)
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
@@ -360,18 +371,20 @@ class WriteModel:
 
     def _store_command(self, event: Event, outcome: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
-        self.sessions.add(outcome.term, act_key(event.actor, event.request_id), outcomes.pack_act(outcome))
+        self.sessions.add(
+            outcome.term, admin_command_key(event.actor, event.request_id), outcomes.pack_admin_outcome(outcome)
+        )
 
     def _on_term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number.pop(body[0])
         del self.terms[term.name]
-        self.link_neighbors(term)
+        self.link_overlapping_terms(term)
         self.replaced_catalogs.pop(term.number, None)
-        self.closed_terms[term.name] = term.closure(seq)
-        for hold in self.holds.end_term(term):
+        self.closed_terms[term.name] = term.closing_totals(seq)
+        for hold in self.holds.remove_term_holds(term):
             self.shares.end_hold(hold.reserved.faculty_id)
         self.sessions.close_scope(term.number)
-        self.shares.forget(term.number)
+        self.shares.subtract_term(term.number)
         for usage in term.opener or ():
             usage.open_terms -= 1
 
@@ -386,7 +399,7 @@ class WriteModel:
         # The event is repeated whenever a program's requests change their name. The first name stays registered.
         if registered_name is None:
             self.add_program(faculty_id, program_id, name)
-            self.shares.of(faculty_id, program_id)[0].programs += 1
+            self.shares.counters_for_update(faculty_id, program_id)[0].programs += 1
         elif name == registered_name:
             self.asked_as.pop(program, None)
         else:
@@ -395,43 +408,43 @@ class WriteModel:
     def _on_reserved(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         reserved_event = body if isinstance(body, events.Reserved) else events.Reserved._make(body)
         term = self._terms_by_number[reserved_event.term]
-        rooms = rooms_of(
+        rooms = build_room_set(
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
         term.hold(rooms)
-        pair = self.shares.begin(term.number, reserved_event.faculty_id, reserved_event.program_id)
+        pair = self.shares.count_transaction(term.number, reserved_event.faculty_id, reserved_event.program_id)
         pair[0].held += 1
-        term.begin(pair)
-        self.holds.begin(event.request_id, reserved_event, term, rooms, seq, ts_us + reserved_event.hold_ms * 1_000)
+        term.count_transaction(pair)
+        self.holds.add_hold(event.request_id, reserved_event, term, rooms, seq, ts_us + reserved_event.hold_ms * 1_000)
 
     def _on_denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         denied_event = events.Denied._make(body)
-        pair = self.shares.begin(denied_event.term, denied_event.faculty_id, denied_event.program_id)
-        self._terms_by_number[denied_event.term].begin(pair)
-        key = session_key(denied_event.faculty_id, event.request_id)
+        pair = self.shares.count_transaction(denied_event.term, denied_event.faculty_id, denied_event.program_id)
+        self._terms_by_number[denied_event.term].count_transaction(pair)
+        key = transaction_lookup_key(denied_event.faculty_id, event.request_id)
         self.sessions.add(denied_event.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied_event))
 
     def _on_confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        hold = self.holds.end(body[0], event.request_id)
+        hold = self.holds.remove_hold(body[0], event.request_id)
         self.shares.end_hold(body[0])
-        key = session_key(body[0], event.request_id)
+        key = transaction_lookup_key(body[0], event.request_id)
         hold.term.confirm(hold.rooms, (body[0], event.request_id))
         self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
 
     def _on_rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        self._drop_hold(self.holds.end(body[0], event.request_id), outcomes.REJECTED, seq)
+        self._drop_hold(self.holds.remove_hold(body[0], event.request_id), outcomes.REJECTED, seq)
 
     def _on_expired(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        self._drop_hold(self.holds.end(body[0], event.request_id), outcomes.EXPIRED, seq)
+        self._drop_hold(self.holds.remove_hold(body[0], event.request_id), outcomes.EXPIRED, seq)
 
     def _drop_hold(self, hold: Hold, ending: int, seq: int) -> None:
         hold.term.drop_hold(hold.rooms)
         self.shares.end_hold(hold.reserved.faculty_id)
-        key = session_key(hold.reserved.faculty_id, hold.request_id)
+        key = transaction_lookup_key(hold.reserved.faculty_id, hold.request_id)
         self.sessions.add(hold.term.number, key, outcomes.pack_ended(ending, seq, hold.reserved))
 
     def _on_released(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        outcome = self.finished(body[0], event.request_id)
+        outcome = self.find_outcome(body[0], event.request_id)
         assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
         term = self._terms_by_number[outcome.term]
         transaction = body[0], event.request_id
@@ -443,22 +456,22 @@ class WriteModel:
         # The releases of older imports have no attribution, and must leave the state's digest as it was.
         if by_import and event.version > events.ATTRIBUTED:
             term.reinstatable[transaction] = term.split.get(transaction, SplitAllocation((), is_weekly=False))
-        term.remove_split(transaction)
+        term.remove_split_allocation(transaction)
         term.release(rooms)
         if past:
-            term.add_past(transaction, SplitAllocation(past, is_weekly(outcome.hours)))
-        self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
+            term.add_past_meetings(transaction, SplitAllocation(past, is_weekly(outcome.hours)))
+        self.sessions.replace(transaction_lookup_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
 
     def _on_reinstated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         transaction = body[0], event.request_id
-        outcome = self.finished(*transaction)
+        outcome = self.find_outcome(*transaction)
         assert outcome is not None and outcome.released_seq, "only a released allocation can be reinstated"
         term = self._terms_by_number[outcome.term]
         split_rooms = {placement.room for placement in term.reinstatable[transaction].placements}
         classrooms, labs, mobile = (tuple(room for room in kind if room not in split_rooms) for kind in outcome.rooms)
-        term.reinstate(transaction, rooms_of(term, classrooms, labs, mobile, outcome.hours))
-        term.begin(self.shares.begin(term.number, body[0], outcome.program_id))
-        self.sessions.replace(session_key(*transaction), outcomes.pack_released(0, outcome))
+        term.reinstate(transaction, build_room_set(term, classrooms, labs, mobile, outcome.hours))
+        term.count_transaction(self.shares.count_transaction(term.number, body[0], outcome.program_id))
+        self.sessions.replace(transaction_lookup_key(*transaction), outcomes.pack_released(0, outcome))
 
     def _on_alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         code, name = body
@@ -476,7 +489,7 @@ class WriteModel:
         """
         asked_as = {program: (name,) for program, name in self.asked_as.items()}
         return (
-            tuple((catalog_id, *self._rows(catalog_id).to_plain()) for catalog_id in sorted(self.catalogs)),
+            tuple((catalog_id, *self._catalog_rows(catalog_id).to_plain()) for catalog_id in sorted(self.catalogs)),
             tuple(sorted(self.faculties.items())),
             tuple((*ids, name, *asked_as.get(ids, ())) for ids, name in sorted(self.programs.items())),
             tuple(term.to_plain() for _, term in sorted(self._terms_by_number.items())),
@@ -510,10 +523,10 @@ def unsplit_rooms(term: Term, taker: TransactionKey, stored: TransactionOutcome)
         classrooms, labs, mobile_labs = (
             tuple(room for room in kind if room not in partial_placements) for kind in stored.rooms
         )
-    return rooms_of(term, classrooms, labs, mobile_labs, stored.hours)
+    return build_room_set(term, classrooms, labs, mobile_labs, stored.hours)
 
 
-def rooms_of(
+def build_room_set(
     term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
 ) -> RoomSet:
     """Build a `RoomSet` from the rooms' indexes in the term's catalog.
@@ -523,6 +536,12 @@ def rooms_of(
     catalog = term.catalog
     mask = catalog.mask(classrooms + labs + mobile)
     if catalog.is_joined:
-        mobile_count = catalog.singles(mobile)
-        return RoomSet(mask, catalog.singles(classrooms) + mobile_count, catalog.singles(labs), mobile_count, hours)
+        mobile_count = catalog.count_single_rooms(mobile)
+        return RoomSet(
+            mask,
+            catalog.count_single_rooms(classrooms) + mobile_count,
+            catalog.count_single_rooms(labs),
+            mobile_count,
+            hours,
+        )
     return new_tuple(RoomSet, (mask, len(classrooms) + len(mobile), len(labs), len(mobile), hours))

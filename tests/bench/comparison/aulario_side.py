@@ -22,10 +22,10 @@ from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from ops.config.directory import config_in_force, read_processes
-from ops.lab.report.resource_usage import children_of
+from ops.config.directory import config_in_force, read_process_ids
+from ops.lab.report.resource_usage import child_pids
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.domain.meeting_times import DAYS, clock, hours_of
+from projections.rooms.domain.meeting_times import DAYS, format_time_of_day, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.bench.bench_cluster import PER_TERM, write_catalog
 from tests.bench.checkouts import Checkout
@@ -58,7 +58,7 @@ def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
         else:
             write_catalog(catalog)
         with checkout.cluster(ASYNC, "--rooms", str(catalog)) as directory:
-            config, pids = config_in_force(directory), read_processes(directory)
+            config, pids = config_in_force(directory), read_process_ids(directory)
             requests = [_request(config, workload, number) for number in range(plan.alone.stop)]
             warm_up = _send(config, requests, plan.warm_up, plan.in_flight)
             before = _processor_s(pids)
@@ -85,7 +85,9 @@ def _request(config: ClusterConfig, workload: str, number: int) -> RequestToSend
         counts, term_name = (workloads.CLASSROOMS_ASKED, workloads.LABS_ASKED), f"bench-{number // PER_TERM}"
         return RequestToSend(faculty, ProgramRequest("Sistemas", *counts, term_name, transaction_id))
     term, course, enrollment, pattern = workloads.section(number)
-    hours = hours_of(f"{DAYS[day]} {clock(pattern.start)}-{clock(pattern.end)}" for day in pattern.days)
+    hours = parse_meeting_times(
+        f"{DAYS[day]} {format_time_of_day(pattern.start)}-{format_time_of_day(pattern.end)}" for day in pattern.days
+    )
     requirements = Requirements(enrollment, hours=hours, group=f"{number // workloads.COURSES:02}")
     request = ProgramRequest(f"Course {course}", 1, 0, f"bench-{term}", transaction_id, fit=requirements)
     return RequestToSend(faculty, request)
@@ -149,7 +151,9 @@ def _send(config: ClusterConfig, requests: Sequence[RequestToSend], numbers: ran
 
 def _connect(config: ClusterConfig, faculty: FacultyConfig, context: sockets.Context) -> FacultyConnection:
     security = security_of(config, principals.program(faculty.id))
-    return FacultyConnection(sockets.request_line(context, faculty.endpoint, principals.faculty(faculty.id), security))
+    return FacultyConnection(
+        sockets.pipelined_dealer(context, faculty.endpoint, principals.faculty(faculty.id), security)
+    )
 
 
 def _await_background_work(pids: Mapping[str, int]) -> None:
@@ -160,7 +164,7 @@ def _await_background_work(pids: Mapping[str, int]) -> None:
     while (now_s := time.monotonic()) < busy_s + QUIET_S:
         if now_s > started_s + CAUGHT_UP_WITHIN_S:
             raise click.ClickException(f"the servers' child processes did not finish in {CAUGHT_UP_WITHIN_S:g} s")
-        for child in (child for server in servers for child in children_of(server)):
+        for child in (child for server in servers for child in child_pids(server)):
             with suppress(OSError):  # the child has exited, or this user may not raise a priority
                 if b"codec_worker" not in Path(f"/proc/{child}/cmdline").read_bytes():  # those never exit
                     busy_s = max(busy_s, now_s)

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from ops.lab.report.resource_usage import children_of
+from ops.lab.report.resource_usage import child_pids
 
 _TICKS_A_SECOND: Final = os.sysconf("SC_CLK_TCK")
 
@@ -15,7 +15,7 @@ _TICKS_A_SECOND: Final = os.sysconf("SC_CLK_TCK")
 def own_and_children_s(pid: int) -> tuple[float, float]:
     """Return the user and system time of a process, and that of all its present and past descendants."""
     while True:
-        children = children_of(pid)
+        children = child_pids(pid)
         own_s, reaped_s = _stat_s(pid)
         try:
             running_s = sum(map(tree_s, children))

@@ -14,7 +14,7 @@ from es.replication.fold import Fold
 from ops.rooms.services.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import current_booking
@@ -25,7 +25,7 @@ from tests.unit.rooms.driver import Driver
 
 OPERATOR = "operator:ana"
 FACULTY = 1
-CATALOG = Catalog.listed([
+CATALOG = Catalog.in_given_order([
     Room(room, "lab" if room in LABS else "classroom", room[0], seats, parts=("A1", "A2") if "+" in room else ())
     for room, seats in SEATS.items()
 ])  # fmt: skip
@@ -130,11 +130,11 @@ def to_hours(hours):
     texts = (
         f"{WEEKDAYS[day]} {start // 60:02}:{start % 60:02}-{end // 60:02}:{end % 60:02}" for day, start, end in hours
     )
-    return hours_of(list(texts)) if hours else ()
+    return parse_meeting_times(list(texts)) if hours else ()
 
 
 def to_weeks(weeks):
-    return weeks_of([str(week) for week in sorted(weeks)]) if weeks else 0
+    return parse_week_ranges([str(week) for week in sorted(weeks)]) if weeks else 0
 
 
 def to_dates(meetings):

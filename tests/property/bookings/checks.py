@@ -6,11 +6,11 @@ from es.log.snapshot import state_digest
 from ops.rooms.services.calendar_events import dated_events
 from ops.rooms.services.calendar_sections import select_sections
 from ops.rooms.services.timetable import timetable_row
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.pending_decisions import pending_decisions
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.timetable import week_of
+from projections.rooms.queries.timetable import weekly_timetable
 from tests.property.bookings.campus import WEEKDAYS, meetings_of, rooms_of
 from tests.property.bookings.model import ALL_WEEK, Meeting, facts, weekly
 
@@ -118,8 +118,8 @@ def _from_today(model, owned_facts):
 def _timetable_facts(campus, model, term, **options):
     """Parse the timetable rows of `room week`, the web pages and `GET /meetings` into occupied time slots."""
     found, dates = set(), model.terms[term]
-    for meeting in week_of(campus.history, term, **options):
-        row = timetable_row(campus.history, meeting, texts_of("en"))
+    for meeting in weekly_timetable(campus.history, term, **options):
+        row = timetable_row(campus.history, meeting, get_translations("en"))
         days = dates.days(skips_breaks=model.sections[row["group"]].skips_breaks)
         if row["weeks"]:
             ranges = [[int(week) for week in text.split("-")] for text in row["weeks"].split(", ")]

@@ -155,7 +155,7 @@ class Lifecycles:
 
     def replace_rooms(self):
         term = self._open_term()
-        rooms, renamed = list(self._history.terms[term].catalog.offered), ()
+        rooms, renamed = list(self._history.terms[term].catalog.current_rooms), ()
         room = self._pick(room for room in rooms if not room.id.startswith("A"))  # the joined room needs its parts
         change = self._in_turn("list change", ["add", "remove", "rename"])
         if change == "add":
@@ -336,7 +336,7 @@ class Lifecycles:
 
     def _story(self, request):
         faculty_id, transaction_id = request.key
-        stories = RequestQuery(self._history).with_id(transaction_id)
+        stories = RequestQuery(self._history).find_by_id(transaction_id)
         [story] = (story for story in stories if story.faculty_id == faculty_id)
         return story
 
@@ -365,7 +365,7 @@ class Lifecycles:
         self._terms = [term for term in self._terms if term in self._history.terms]
 
     def _room(self, term):
-        return self._choice(self._history.terms[term].catalog.offered).id
+        return self._choice(self._history.terms[term].catalog.current_rooms).id
 
     def _in_turn(self, purpose, options):
         """Return the option after the one last returned for this purpose, so that short histories have them all."""

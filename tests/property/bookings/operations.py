@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Any
 
-from ops.rooms.services.booking_editor import BookingEditor, release_command
+from ops.rooms.services.booking_editor import BookingEditor, build_release_command
 from ops.rooms.services.corrections import CorrectionBuilder, room_search
-from ops.rooms.services.displaced_sections import return_changes
-from ops.rooms.services.new_requests import with_days
+from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.rooms.services.new_requests import apply_date_range
 from projections.rooms.commands import Release, Reserve, SetTermDates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence
@@ -121,7 +121,7 @@ class Operations:
         builder, expected = self._builder(term, scope), self._model.copy()
         command, returns = builder.reopen([room]), self._random.random() < 0.8
         if returns:
-            command = command._replace(changes=return_changes(builder, [room]))
+            command = command._replace(changes=moves_back_to_reopened_rooms(builder, [room]))
         expected.closed[term] -= self._closure(term, room, scope)
         reverses = closing.seq == self._campus.history.seq and scope == closing.operation.scope
         reverses = reverses and expected.closed == closing.before.closed
@@ -146,7 +146,7 @@ class Operations:
 
         name = self._section(lacks_room)
         term, scope = self._model.sections[name].term, Scope(self._today)
-        base = to_scope(scope).limit(self._campus.correction(term), self._campus.calendar(term))
+        base = to_scope(scope).apply_to_command(self._campus.correction(term), self._campus.calendar(term))
         return Operation(room_search(base, (FACULTY, name)), self._model.copy(), room_rules.filled(name, scope))
 
     def amend_seats(self):
@@ -197,7 +197,9 @@ class Operations:
         stated_days = set(DAYS) if bound == "first" else set()
         operation = self._other_series_days(name, scope, {bound: day}, stated_days, seats=0)
         stated = to_scope(Scope(self._today, **{bound: day}))
-        command = BookingEditor(self._campus.booking(name), self._campus.correction(section.term)).change_range(stated)
+        command = BookingEditor(self._campus.booking(name), self._campus.correction(section.term)).change_date_range(
+            stated
+        )
         return replace(operation, command=command)
 
     def move_meeting(self):
@@ -213,7 +215,7 @@ class Operations:
     def reschedule_one_meeting(self):
         name, section, term, meeting = self._one_meeting()
         new = Meeting(self._choice([meeting.day, self._day(section.term)]), *self._choice(TIMES))
-        command = self._editor(name).meeting(meeting.day, meeting.start).reschedule(Occurrence(*new))
+        command = self._editor(name).select_meeting(meeting.day, meeting.start).reschedule(Occurrence(*new))
         amended = section.with_meetings(term, {meeting.day}, {new}, only=meeting)
         return self._edit(name, command, amended, {meeting.day, new.day})
 
@@ -222,7 +224,7 @@ class Operations:
         if len(section.meetings(term)) == 1:
             raise NotApplicable
         during = to_hours([(meeting.day.weekday(), meeting.start, meeting.end)])
-        command = self._editor(name).meeting(meeting.day, during=during).cancel()
+        command = self._editor(name).select_meeting(meeting.day, during=during).cancel()
         return self._edit(name, command, section.with_meetings(term, {meeting.day}, only=meeting), {meeting.day})
 
     def restore_meeting(self):
@@ -232,7 +234,7 @@ class Operations:
         cancelled = section.cancelled_meetings(term)
         assert set(editor.cancelled_meetings) == cancelled, f"{name} lists other cancelled meetings"
         meeting = self._pick(sorted(cancelled | {key for key, actual in section.exceptions.items() if actual}))
-        command = editor.restore(meeting.day, meeting.start)
+        command = editor.restore_meeting(meeting.day, meeting.start)
         days = sorted((meeting.day, (section.exceptions.get(meeting) or meeting).day))
         return self._edit(name, command, section.restoring(term, meeting), days_between(*days))
 
@@ -314,7 +316,7 @@ class Operations:
         )
         if has_day:
             calendar = self._campus.calendar(term_name)
-            requirements = with_days(requirements, calendar, section.first, section.last, whole_term=whole_term)
+            requirements = apply_date_range(requirements, calendar, section.first, section.last, whole_term=whole_term)
         is_stated = dates or section.weeks or section.first or (section.last and section.last < self._today)
         may_start_today = not is_stated and section.has_met(term, self._today)
         if may_start_today and not (has_day and whole_term):
@@ -348,7 +350,7 @@ class Operations:
         return Operation(command, self._model.copy(), rule, _stated_days(scope), is_free, scope)
 
     def _amendment(self, name, scope, amended, **values):
-        command = self._editor(name).change(to_scope(scope), **values)
+        command = self._editor(name).build_amendment(to_scope(scope), **values)
         expected = self._model.copy()
         expected.sections[name] = amended
         return Operation(command, expected, room_rules.amended(name, self._days(name, scope)), _stated_days(scope))
@@ -377,7 +379,7 @@ class Operations:
 
     def _release_command(self, name, scope, rooms=()):
         base = self._campus.correction(self._model.sections[name].term)
-        return release_command(base, (FACULTY, name), self._campus.booking(name), to_scope(scope), rooms)
+        return build_release_command(base, (FACULTY, name), self._campus.booking(name), to_scope(scope), rooms)
 
     def _builder(self, term, scope):
         return CorrectionBuilder(self._campus.history, self._campus.correction(term), to_scope(scope))

@@ -113,7 +113,7 @@ def test_hub_topics_match_the_groups_after_random_requests() -> None:
             continue
         records = [event.body for event in decision.events]
         batches.append(batch_of(records, len(batches) + 1, batches[-1].hash if batches else bytes(32)))
-        hub.follow(batches[-1:])
+        hub.apply_batches(batches[-1:])
         machine.evolve(decision.events[0], 1, 0)
         assert hub.topics.keys() == machine.groups.keys()
     assert len(batches) > 200

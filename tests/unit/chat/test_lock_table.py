@@ -11,8 +11,8 @@ ANA, LUIS, EVA = (Principal("user", name) for name in ("ana", "luis", "eva"))
 def lock_service(epoch: int = 1, now_us: int = 0) -> LockTable[str]:
     """Return a lock table whose epoch has begun and is confirmed."""
     locks: LockTable[str] = LockTable()
-    locks.begin(epoch, now_us)
-    locks.confirm(now_us)
+    locks.begin_epoch(epoch, now_us)
+    locks.confirm_epoch(now_us)
     return locks
 
 
@@ -51,9 +51,9 @@ def test_writer_holds_only_one_lock_at_a_time() -> None:
 def test_lock_can_be_renewed_only_by_its_holder_before_it_expires() -> None:
     locks = lock_service()
     [first_grant] = request_lock(locks, ANA)
-    assert locks.hold("one", ANA, first_grant.number, LEASE_US - 1) == "OK"
-    assert locks.hold("one", LUIS, first_grant.number, LEASE_US - 1) == "LOST"
-    assert locks.hold("one", ANA, first_grant.number, 2 * LEASE_US) == "LOST"
+    assert locks.renew_lease("one", ANA, first_grant.number, LEASE_US - 1) == "OK"
+    assert locks.renew_lease("one", LUIS, first_grant.number, LEASE_US - 1) == "LOST"
+    assert locks.renew_lease("one", ANA, first_grant.number, 2 * LEASE_US) == "LOST"
 
 
 def test_old_and_new_lock_services_never_grant_at_the_same_time() -> None:
@@ -63,7 +63,7 @@ def test_old_and_new_lock_services_never_grant_at_the_same_time() -> None:
     [grant] = request_lock(old_service, ANA, now_us=last_us)
     assert grant.code == "OK"
     assert request_lock(old_service, LUIS, "two", now_us=CONFIRMED_US) == []
-    new_service.confirm(last_us + LEASE_US)
+    new_service.confirm_epoch(last_us + LEASE_US)
     assert request_lock(new_service, LUIS, now_us=last_us + LEASE_US) == [], "the old lock may still be held"
-    new_service.confirm(SUCCESSION_US + 1)
+    new_service.confirm_epoch(SUCCESSION_US + 1)
     assert [answer.number for answer in new_service.tick(SUCCESSION_US + 1)] == [2 * EPOCH_NUMBERS + 1]

@@ -27,33 +27,33 @@ def database(tmp_path: Path) -> Iterator[MessageDatabase]:
 
 def test_duplicate_message_is_stored_once_and_a_conflicting_one_is_refused(database: MessageDatabase) -> None:
     conflicting = HELLO._replace(text="Adiós")
-    codes = database.do([lambda db: db.add(HELLO), lambda db: db.add(HELLO), lambda db: db.add(conflicting)])
+    codes = database.run_jobs([lambda db: db.add(HELLO), lambda db: db.add(HELLO), lambda db: db.add(conflicting)])
     assert codes == ["OK", "OK", "CONFLICT"]
-    assert database.of_group("Biología", 0).records == [HELLO]
+    assert database.read_group_page("Biología", 0).records == [HELLO]
     assert database.messages == 1
 
 
 def test_paging_returns_all_messages_in_order(database: MessageDatabase, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 100)
     records = [HELLO._replace(number=number) for number in range(1, 9)]
-    database.do([lambda db, record=record: db.add(record) for record in records])
+    database.run_jobs([lambda db, record=record: db.add(record) for record in records])
     paged_records: list[MessageRecord] = []
-    page = database.of_group("Biología", 0)
+    page = database.read_group_page("Biología", 0)
     while not page.is_all:
         paged_records += page.records
-        page = database.of_group("Biología", page.last)
+        page = database.read_group_page("Biología", page.last)
     assert [*paged_records, *page.records] == records
 
 
 def test_copying_from_another_store_is_idempotent(database: MessageDatabase, tmp_path: Path) -> None:
     source = MessageDatabase(tmp_path / "..", "chat")
-    source.do([lambda db: db.add(HELLO)])
-    page = source.arrived(0)
+    source.run_jobs([lambda db: db.add(HELLO)])
+    page = source.read_by_arrival(0)
     source.close()
     for _ in range(2):
-        database.do([lambda db: db.copy("store:2", source.file, page.records, page.last)])
-    assert database.arrived(0).records == [HELLO]
-    assert database.copied("store:2") == (source.file, page.last)
+        database.run_jobs([lambda db: db.copy("store:2", source.file, page.records, page.last)])
+    assert database.read_by_arrival(0).records == [HELLO]
+    assert database.copy_progress("store:2") == (source.file, page.last)
 
 
 def test_another_clusters_file_is_refused(database: MessageDatabase, tmp_path: Path) -> None:
@@ -92,7 +92,7 @@ def test_error_for_a_damaged_database_suggests_refilling_it(database: MessageDat
 def test_stored_sample_of_format_1_opens(tmp_path: Path) -> None:
     (tmp_path / FILE).write_bytes(lzma.decompress(SAMPLE.read_bytes()))
     with closing(MessageDatabase(tmp_path, "chat")) as database:
-        assert database.of_group("Biología", 0).records == [HELLO]
+        assert database.read_group_page("Biología", 0).records == [HELLO]
         assert database.messages == 1
 
 
@@ -100,7 +100,7 @@ def test_recent_message_numbers_are_limited_to_the_newest_that_fit_in_a_page(
     database: MessageDatabase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     groups = ["Biología", "Física", "Biología", "Química"]
-    database.do(
+    database.run_jobs(
         [lambda db, pair=pair: db.add(HELLO._replace(group=pair[1], number=pair[0])) for pair in enumerate(groups)]
     )
     assert database.recent_numbers() == {"Química": [3], "Biología": [2, 0], "Física": [1]}

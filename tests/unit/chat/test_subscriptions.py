@@ -27,7 +27,7 @@ NOW = ClockReading(boot_us=7, wall_us=1_766_000_000_000_000)
 def hub_with_users() -> SubscriptionHub[str]:
     """Return a long-running hub with the users in USER_GROUPS."""
     hub: SubscriptionHub[str] = SubscriptionHub()
-    hub.follow(log_with_users(USER_GROUPS))
+    hub.apply_batches(log_with_users(USER_GROUPS))
     return hub
 
 
@@ -36,7 +36,7 @@ def test_hub_can_start_from_an_existing_state() -> None:
     for batch in log_with_users(USER_GROUPS):
         state.apply(batch)
     hub: SubscriptionHub[str] = SubscriptionHub(state)
-    hub.follow([batch_of([GroupCreated("three")], first_seq=state.seq + 1)])
+    hub.apply_batches([batch_of([GroupCreated("three")], first_seq=state.seq + 1)])
     assert hub.topics.keys() == {"one", "two", "three"}
 
 
@@ -76,7 +76,7 @@ def publish(hub: SubscriptionHub[str], *numbers: int, group: str = "one") -> Non
 def newly_started_hub() -> SubscriptionHub[str]:
     """Return a hub that became active at time 0 and has loaded the recent message numbers of two stores."""
     hub = hub_with_users()
-    hub.begin(0)
+    hub.start_as_primary(0)
     hub.load(1, {"one": [3, 2, 1]})
     hub.load(2, {"one": [4, 2, 1], "two": [5]})
     return hub
@@ -94,7 +94,7 @@ def test_publish_counts_user_sessions_but_not_censors() -> None:
     hub = hub_with_users()
     for session in ("phone", "computer"):
         login(hub, LUIS, session=session)
-    assert hub.track(EVA, "eva", Encoding.JSON, "one", 0) == "OK"
+    assert hub.subscribe_moderator(EVA, "eva", Encoding.JSON, "one", 0) == "OK"
     assert hub.publish(ANA, Publish("one", 1, "text"), NOW) == 2
 
 
@@ -117,7 +117,7 @@ def test_user_with_several_sessions_goes_offline_with_the_last_one() -> None:
 
 def test_reconnecting_to_a_new_manager_is_announced_only_after_the_settling_time() -> None:
     hub = hub_with_users()
-    hub.begin(0)
+    hub.start_as_primary(0)
     login(hub, LUIS, again=True, now_us=1)
     login(hub, ANA, again=True, now_us=SETTLING_US)
     assert [kind for _, kind, _ in deliveries(hub)] == ["HERE", "HERE"], "only the later login is announced"
@@ -138,11 +138,11 @@ def test_expired_lease_logs_the_user_out_and_notifies_others() -> None:
 
 def test_censor_follows_one_group_at_a_time_without_being_announced() -> None:
     hub = hub_with_users()
-    assert hub.track(EVA, "eva", Encoding.JSON, "one", 0) == "OK"
-    assert hub.track(EVA, "eva", Encoding.JSON, "two", 0) == "FOLLOWING"
-    assert hub.track(EVA, "eva", Encoding.JSON, "three", 0) == "UNKNOWN_GROUP"
+    assert hub.subscribe_moderator(EVA, "eva", Encoding.JSON, "one", 0) == "OK"
+    assert hub.subscribe_moderator(EVA, "eva", Encoding.JSON, "two", 0) == "FOLLOWING"
+    assert hub.subscribe_moderator(EVA, "eva", Encoding.JSON, "three", 0) == "UNKNOWN_GROUP"
     hub.logout(EVA, "eva")
-    assert hub.track(EVA, "eva", Encoding.JSON, "two", 0) == "OK"
+    assert hub.subscribe_moderator(EVA, "eva", Encoding.JSON, "two", 0) == "OK"
     assert deliveries(hub) == []
 
 
@@ -155,9 +155,9 @@ def test_subscriptions_follow_membership_changes_in_the_log() -> None:
     second_batch = batch_of(
         [Left("ana", "one"), GroupDestroyed("two"), Joined("luis", "one")], first_batch.last_seq + 1, first_batch.hash
     )
-    hub.follow([second_batch])
+    hub.apply_batches([second_batch])
     assert hub.topics == {"one": {LUIS: hub.people[LUIS]}}
-    hub.follow([batch_of([UserDestroyed("luis")], second_batch.last_seq + 1, second_batch.hash)])
+    hub.apply_batches([batch_of([UserDestroyed("luis")], second_batch.last_seq + 1, second_batch.hash)])
     assert hub.topics == {"one": {}}
 
 
@@ -238,9 +238,9 @@ def test_message_held_by_a_new_manager_is_not_reported_as_missed() -> None:
     hub = newly_started_hub()
     late_message = Publish("one", 4, "in flight when the previous manager died")
     login(hub, LUIS, again=True, shown={"one": 3, "two": 5})
-    assert hub.holds(late_message)
+    assert hub.should_delay(late_message)
     hub.tick(HOLD_US)
-    assert not hub.holds(late_message)
+    assert not hub.should_delay(late_message)
     hub.publish(ANA, late_message, NOW)
     groups, message = events_for(hub, "luis")
     assert (groups["missed"], message["number"]) == (0, 4)
@@ -248,13 +248,13 @@ def test_message_held_by_a_new_manager_is_not_reported_as_missed() -> None:
 
 def test_new_manager_holds_messages_until_two_stores_have_reported() -> None:
     hub = hub_with_users()
-    hub.begin(0)
+    hub.start_as_primary(0)
     hub.load(1, {})
     hub.tick(HOLD_US)
-    assert hub.holds(Publish("one", 1, "text"))
+    assert hub.should_delay(Publish("one", 1, "text"))
     hub.load(2, {})
     hub.tick(HOLD_US)
-    assert not hub.holds(Publish("one", 1, "text"))
+    assert not hub.should_delay(Publish("one", 1, "text"))
 
 
 def test_dropped_messages_are_reported_in_a_missed_event() -> None:
@@ -275,28 +275,28 @@ def test_sessions_are_notified_when_their_user_joins_or_leaves_a_group() -> None
     deliveries(hub)
     first_batch = log_with_users(USER_GROUPS)[0]
     second_batch = batch_of([Left("ana", "one"), Left("luis", "one")], first_batch.last_seq + 1, first_batch.hash)
-    hub.follow([second_batch])
+    hub.apply_batches([second_batch])
     assert deliveries(hub) == [("ana", "GROUPS", 4)], "only sessions that opted in are notified"
-    hub.follow([batch_of([Joined("ana", "one")], second_batch.last_seq + 1, second_batch.hash)])
+    hub.apply_batches([batch_of([Joined("ana", "one")], second_batch.last_seq + 1, second_batch.hash)])
     assert events_for(hub, "ana") == [{"tipo": "GROUPS", "newest": {"one": 0, "two": 0}}]
 
 
 def test_large_groups_report_user_counts_to_sessions_that_opt_in() -> None:
     hub: SubscriptionHub[str] = SubscriptionHub()
     everyone = {f"user-{number}": ["all"] for number in range(NAMED_MAX)}
-    hub.follow(log_with_users({**everyone, "ana": ["all", "small"], "luis": ["all", "small"]}))
+    hub.apply_batches(log_with_users({**everyone, "ana": ["all", "small"], "luis": ["all", "small"]}))
     login(hub, ANA, shown={}, counts=True)
     login(hub, EVA._replace(kind="user", name="user-1"))
     login(hub, LUIS)
     assert [event.get("user") for event in events_for(hub, "ana")] == [None, "ana", "luis"]
-    assert hub.users_here("ana") == {"all": 3}
-    assert hub.users_here("luis") is None
+    assert hub.online_counts("ana") == {"all": 3}
+    assert hub.online_counts("luis") is None
 
 
 def test_only_the_newest_message_numbers_are_kept_per_group() -> None:
     numbers = RecentNumbers()
     for number in range(1, KEPT_MAX + 3):
         numbers.add("one", number)
-    assert len(numbers.after("one", 1)) == KEPT_MAX
-    assert numbers.after("one", KEPT_MAX) == [KEPT_MAX + 1, KEPT_MAX + 2]
-    assert numbers.after("two", 0) == []
+    assert len(numbers.numbers_after("one", 1)) == KEPT_MAX
+    assert numbers.numbers_after("one", KEPT_MAX) == [KEPT_MAX + 1, KEPT_MAX + 2]
+    assert numbers.numbers_after("two", 0) == []

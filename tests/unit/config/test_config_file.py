@@ -13,8 +13,16 @@ from hypothesis import strategies as st
 
 from es.name_validation import is_name, normalize_nfc
 from es.replication.timing import ORDERS
-from nodes.config.cluster import PROFILES, SECURITY, ClusterConfig, ConfigError, FacultyName, TimingConfig, one_host
-from nodes.config.file import load, render
+from nodes.config.cluster import (
+    PROFILES,
+    SECURITY,
+    ClusterConfig,
+    ConfigError,
+    FacultyName,
+    TimingConfig,
+    single_host_config,
+)
+from nodes.config.file import load, render_toml
 from nodes.config.jetstream import JetStreamConfig
 
 
@@ -78,7 +86,7 @@ def test_terms_are_read_from_file_or_environment_and_round_trip(tmp_path: Path) 
     assert read(tmp_path, "").terms is None
     config = read(tmp_path, 'term = "2025-1"\nterms = ["2025-1", "2025, \\"2\\""]')
     assert config.terms == ("2025-1", '2025, "2"')
-    assert read(tmp_path, render(config, tmp_path)) == config
+    assert read(tmp_path, render_toml(config, tmp_path)) == config
     assert read(tmp_path, "", {"AULARIO_TERMS": "2025-1,2025-2"}).terms == ("2025-1", "2025-2")
 
 
@@ -240,7 +248,7 @@ def test_protocol_timing_orders_are_enforced_and_hold_in_every_profile() -> None
 def test_omitted_endpoints_are_derived_from_the_base_port(tmp_path: Path) -> None:
     config = read(tmp_path, 'base_port = 20000\n[witness]\nhttp = "http://h:1"\n')
     assert config == replace(
-        one_host(tmp_path, cluster_id="aulario", base_port=20_000),
+        single_host_config(tmp_path, cluster_id="aulario", base_port=20_000),
         witness=replace(config.witness, endpoint="tcp://127.0.0.1:20026", http="http://h:1"),
     )
     explicit_endpoints = '[[faculties]]\nid = 5000\nendpoint = "tcp://h:1"\nhttp = "http://h:2"\n'
@@ -272,7 +280,7 @@ def test_rendered_configuration_round_trips(
     engine: JetStreamConfig | None,
 ) -> None:
     directory = tmp_path_factory.mktemp("config")
-    config = one_host(
+    config = single_host_config(
         directory,
         cluster_id="c-1",
         faculties=faculties,
@@ -282,21 +290,21 @@ def test_rendered_configuration_round_trips(
     )
     config = replace(config, catalog=catalog, engine=engine, keys=Path("/elsewhere/keys"))
     config = replace(config, witness=replace(config.witness, data=Path("/elsewhere/w")))
-    assert read(directory, render(config, directory)) == config
+    assert read(directory, render_toml(config, directory)) == config
 
 
 def test_programs_can_be_keyed_by_course_code(tmp_path: Path) -> None:
     table = '[faculties.programs]\nCIT1000 = "Física"\n"MAT 2" = "MAT 2 Álgebra"\n7 = "Derecho"\n'
     config = read(tmp_path, f"[[faculties]]\nid = 1\n{table}")
     assert config.faculty(1).programs == {"CIT1000": "CIT1000 Física", "MAT 2": "MAT 2 Álgebra", 7: "Derecho"}
-    assert read(tmp_path, render(config, tmp_path)) == config
+    assert read(tmp_path, render_toml(config, tmp_path)) == config
 
 
 def test_data_paths_follow_a_moved_cluster_directory(tmp_path: Path) -> None:
-    config = one_host(tmp_path / "here", cluster_id="c")
+    config = single_host_config(tmp_path / "here", cluster_id="c")
     moved = tmp_path / "there"
     moved.mkdir()
-    assert read(moved, render(config, tmp_path / "here")).servers[0].data == moved / "server-a"
+    assert read(moved, render_toml(config, tmp_path / "here")).servers[0].data == moved / "server-a"
 
 
 def test_keys_directory_defaults_to_the_configurations_directory(tmp_path: Path) -> None:
@@ -326,7 +334,7 @@ def test_security_none_is_refused_for_endpoints_that_other_hosts_can_reach(
 
 
 def test_base_port_keeps_all_endpoints_within_200_ports(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=87, base_port=20_000)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=87, base_port=20_000)
     ports = [int(endpoint.rpartition(":")[2]) for _, endpoint in config.endpoints()]
     assert len(set(ports)) == len(ports)
     assert min(ports) == 20_000
@@ -339,11 +347,11 @@ def test_base_port_keeps_all_endpoints_within_200_ports(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("base_port", "faculties"), [(20_000, 88), (0, 1), (65_337, 1)])
 def test_base_port_or_faculty_count_out_of_range_is_refused(tmp_path: Path, base_port: int, faculties: int) -> None:
     with pytest.raises(ConfigError, match=r"base_port: must be|faculty 88 does not fit the 200 ports"):
-        one_host(tmp_path, cluster_id="c", faculties=faculties, base_port=base_port)
+        single_host_config(tmp_path, cluster_id="c", faculties=faculties, base_port=base_port)
 
 
 def test_error_for_unknown_server_or_faculty_lists_the_known_ones(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=2)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=2)
     assert config.server("b").name == "b"
     with pytest.raises(ConfigError, match=r"no server 'c' \(known: a, b\)"):
         config.server("c")

@@ -8,7 +8,7 @@ import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
-from projections.rooms.domain.meeting_times import hours_in_short
+from projections.rooms.domain.meeting_times import format_hours_compactly
 from projections.rooms.domain.term_calendar import TermCalendar
 from tests.unit.imports.test_exam_lists import read, results, warnings
 
@@ -16,7 +16,7 @@ FOUR_TUESDAYS = "10-15 18:00-20:00, 10-22 18:00-20:00, 10-29 18:00-20:00, 11-05 
 
 
 def hours_or_errors(imported):
-    rows = [(request.line, hours_in_short(request.fit.hours)) for request in imported.requests]
+    rows = [(request.line, format_hours_compactly(request.fit.hours)) for request in imported.requests]
     return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
 from nodes.imports.requests import TermDetails, read_requests
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, clock, meetings
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, format_time_of_day, meetings
 from projections.rooms.domain.term_calendar import TermCalendar
 
 FALL = TermCalendar(date(2030, 9, 2), date(2030, 12, 20))
@@ -27,7 +27,9 @@ def meetings_of(requirements):
     for week in range(requirements.weeks.bit_length()):
         for start, end in meetings(requirements.hours) if requirements.weeks >> week & 1 else ():
             day, slot = divmod(start, SLOTS_A_DAY)
-            times = f"{clock(slot * SLOT_MINUTES)}-{clock((slot + end - start) * SLOT_MINUTES)}"
+            times = (
+                f"{format_time_of_day(slot * SLOT_MINUTES)}-{format_time_of_day((slot + end - start) * SLOT_MINUTES)}"
+            )
             texts.append(f"{FALL.first + timedelta(7 * week + day):%m-%d} {times}")
     return ", ".join(texts)
 

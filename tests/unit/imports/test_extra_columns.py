@@ -191,16 +191,16 @@ def test_named_rooms_are_preferred_on_request(rooms, titles, cells, expected):
     imported = read(f"Course,Hours,Wishes,{titles}", f"Art,Mo 8-10,projector,{cells}", rooms=rooms)
     assert imported.requests[0].fit.wishes == ("projector",)
     kept = imported.with_named_rooms()
-    assert (imported.named_rooms, kept.requests[0].fit.wishes) == (int(bool(expected)), (*expected, "projector"))
+    assert (imported.named_room_count, kept.requests[0].fit.wishes) == (int(bool(expected)), (*expected, "projector"))
     assert ids(kept) == ids(imported)
 
 
 def test_named_rooms_are_kept_whether_sections_are_combined_before_or_after():
     imported = read("Course,Hours,Bldg,Room", "Art,Mo 8-10,NORTH,102", "Law,Mo 8-10,NORTH,102")
-    before = imported.with_combined(imported.combinable).with_named_rooms()
+    before = imported.with_combined_sections(imported.combinable).with_named_rooms()
     after = imported.with_named_rooms()
-    assert before.requests == after.with_combined(after.combinable).requests
-    assert (imported.named_rooms, before.named_rooms, before.requests[0].fit.wishes) == (2, 1, ("NORTH 102",))
+    assert before.requests == after.with_combined_sections(after.combinable).requests
+    assert (imported.named_room_count, before.named_room_count, before.requests[0].fit.wishes) == (2, 1, ("NORTH 102",))
 
 
 def test_section_that_meets_in_two_rooms_is_split_only_to_keep_them():
@@ -209,7 +209,7 @@ def test_section_that_meets_in_two_rooms_is_split_only_to_keep_them():
         "Art,A,Mo 8-10,NORTH 101", "Art,A,We 8-10,NORTH 101", "Art,A,Fr 8-10,SOUTH 101",
         "Law,A,Tu 8-10,NORTH 102", "Bio,A,Tu 8-10,NORTH 102",
     )  # fmt: skip
-    imported = imported.with_combined(imported.combinable)
+    imported = imported.with_combined_sections(imported.combinable)
     kept = imported.with_named_rooms()
     assert [(row.program, kept.typed[row.transaction_id], *row.fit.wishes) for row in kept.requests] == [
         ("Art", "Mo 8-10; We 8-10", "NORTH 101"), ("Art", "Fr 8-10", "SOUTH 101"), ("Bio", "Tu 8-10", "NORTH 102")

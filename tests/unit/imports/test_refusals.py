@@ -12,7 +12,7 @@ import pytest
 from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
 from nodes.imports.requests import read_requests
 from ops.rooms.options.import_files import import_error
-from projections.rooms.domain.meeting_times import hours_in_short
+from projections.rooms.domain.meeting_times import format_hours_compactly
 
 OPTIONS = {"--faculty": {"faculty_id": 1}, "--duration": {"duration": 120}, "--from": {"first_day": date(2030, 9, 2)}}
 
@@ -60,7 +60,9 @@ def test_suggested_options_import_the_file(text, given):
 
     imported = read(text, columns=columns, **given | options)
 
-    rows = [(request.program, request.fit.seats, hours_in_short(request.fit.hours)) for request in imported.requests]
+    rows = [
+        (request.program, request.fit.seats, format_hours_compactly(request.fit.hours)) for request in imported.requests
+    ]
     assert rows == [("Algebra", 35, "MO 09:00-11:00"), ("Botany", 45, "TU 09:00-11:00")]
     assert all(bool(request.fit.weeks) == ("2030" in text) and not request.fit.needs for request in imported.requests)
     assert [note for note in imported.notes if note.code in WARNINGS] == []

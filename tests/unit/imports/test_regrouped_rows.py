@@ -25,7 +25,7 @@ def superseded(first_csv, second_csv):
         driver.do(Reserve(request.transaction_id, 1, "Science", 1, request.program, TERM, 1, 0, fit=request.fit))
         driver.do(Answer(request.transaction_id, 1, accept=True))
     preview = ImportPreview(driver.machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
-    return [len(row.former) for row in preview.trials(new_requests, TERM)]
+    return [len(row.former) for row in preview.preview_rows(new_requests, TERM)]
 
 
 def test_reimport_supersedes_courses_that_were_merged_before():

@@ -7,7 +7,7 @@ import pytest
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import TermDetails, read_requests
 from nodes.imports.rooms import read_rooms
-from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.import_ids import TransactionIds
 from tests.unit.rooms.planning.campus import TERM
@@ -21,7 +21,7 @@ def read(text, **options):
 
 
 def hours(imported):
-    return [hours_in_short(request.fit.hours) for request in imported.requests]
+    return [format_hours_compactly(request.fit.hours) for request in imported.requests]
 
 
 def notes(imported):
@@ -109,7 +109,7 @@ def test_overlapping_rows_in_different_weeks_get_a_warning_only_if_they_meet():
 def released_requests(*meetings):
     """Return the ids and requirements of the requests that earlier releases made for the section `Art A`."""
     ids = TransactionIds(TERM)
-    all_requirements = [Requirements(hours=hours_of(texts.split(",")), group="A") for texts in meetings]
+    all_requirements = [Requirements(hours=parse_meeting_times(texts.split(",")), group="A") for texts in meetings]
     return [(ids.id_of((1, "Art", 1, 0, requirements)), requirements) for requirements in all_requirements]
 
 

@@ -16,7 +16,7 @@ from es.name_validation import is_name, normalize_nfc
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from tests.unit.imports.files import open_document, workbook
 
 ROWS = [
@@ -435,7 +435,7 @@ def test_catalog_in_the_old_format_gives_the_same_rooms_in_file_order(
     rows: list[tuple[str, str, str, int]], columns: list[str]
 ) -> None:
     buildings = {building for _, _, building, _ in rows}
-    assume(len({*map(spelling, buildings)}) == len(buildings))
+    assume(len({*map(normalize_name, buildings)}) == len(buildings))
     file = StringIO()
     writer = csv.DictWriter(file, columns, restval="1")
     writer.writeheader()

@@ -10,7 +10,7 @@ import pytest
 
 from nodes.imports.cells import detect_conversion
 from nodes.imports.requests import read_requests
-from projections.rooms.domain.meeting_times import DAYS, hours_in_short, week_texts
+from projections.rooms.domain.meeting_times import DAYS, format_hours_compactly, week_texts
 
 MONDAY = date(2026, 9, 7)
 
@@ -22,7 +22,7 @@ def read(titles, *rows, **options):
 
 def results(imported):
     """Return each row's meeting times or the code of its error, in file order."""
-    rows = [(request.line, hours_in_short(request.fit.hours)) for request in imported.requests]
+    rows = [(request.line, format_hours_compactly(request.fit.hours)) for request in imported.requests]
     return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
 
 

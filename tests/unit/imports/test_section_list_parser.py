@@ -9,8 +9,8 @@ import pytest
 
 from es.name_validation import is_name
 from nodes.imports.requests import TermDetails
-from ops.rooms.services.new_requests import valid_details
-from ops.web.api.writing.section_list_parser import SectionList, parse_list
+from ops.rooms.services.new_requests import validate_details
+from ops.web.api.writing.section_list_parser import SectionList, parse_section_list
 from projections.rooms.domain.term_calendar import TermCalendar
 
 FALL = TermDetails(TermCalendar(date(2030, 9, 2), date(2030, 12, 20)))
@@ -18,7 +18,7 @@ ROW = {"faculty": 1, "program": "Art", "group": "A", "hours": "Mo 8-10"}
 
 
 def parse(*rows):
-    return parse_list(msgspec.convert({"sections": rows}, SectionList).sections, "2030-2", {1: "Science"}, FALL)
+    return parse_section_list(msgspec.convert({"sections": rows}, SectionList).sections, "2030-2", {1: "Science"}, FALL)
 
 
 @pytest.mark.parametrize(
@@ -49,7 +49,7 @@ def test_detail_is_cleaned(value, text):
 def test_details_over_a_limit_are_made_to_fit_with_a_note(details, note):
     parsed = parse(ROW | {"details": details})
     stored = parsed.parsed_file.requests[0].fit.details
-    assert stored and valid_details(stored) == stored and all(is_name(text) for _, text in stored)
+    assert stored and validate_details(stored) == stored and all(is_name(text) for _, text in stored)
     assert note in parsed.notes[0][0]
 
 

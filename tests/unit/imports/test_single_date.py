@@ -1,6 +1,6 @@
 import pytest
 
-from nodes.imports.single_date import UnbookableDate, names_date, parse_dates
+from nodes.imports.single_date import UnbookableDate, has_dated_meetings, parse_dates
 from projections.rooms.domain.term_calendar import TermCalendar
 
 YEAR = TermCalendar.from_plain("2026-08-31", "2027-05-18")
@@ -11,7 +11,7 @@ YEAR = TermCalendar.from_plain("2026-08-31", "2027-05-18")
     "14.10. 10-12", "October 14th, 2026, 10am-12pm",
 ])  # fmt: skip
 def test_date_and_times_are_read_in_common_notations(text):
-    assert names_date(text)
+    assert has_dated_meetings(text)
     assert parse_dates(text, YEAR) == (("2026-10-14", 600, 720),)
 
 
@@ -21,7 +21,7 @@ def test_date_without_a_year_gets_the_year_that_falls_within_the_term():
 
 @pytest.mark.parametrize("text", ["Mo 10-12", "Mar 10 a 12", "Mo 8-10 14-16", "2ª 8-10", "Mo 12 a 10", "Mo 8-10 9-11"])
 def test_weekly_meeting_times_are_not_parsed_as_dates(text):
-    assert not names_date(text)
+    assert not has_dated_meetings(text)
 
 
 @pytest.mark.parametrize(("text", "calendar", "code"), [
@@ -45,7 +45,7 @@ def test_ambiguous_or_invalid_date_is_refused(text, calendar, code):
     "Tue, Jan 12 9-17, Wed, Jan 13 9-17; Thu Jan 14 9-17", "2027-01-14 09:00-17:00, 2027-01-12 - 2027-01-13 9-17",
 ])  # fmt: skip
 def test_range_or_list_of_dates_has_a_meeting_on_each_day(text):
-    assert names_date(text)
+    assert has_dated_meetings(text)
     assert parse_dates(text, YEAR) == tuple((f"2027-01-{day}", 540, 1020) for day in (12, 13, 14))
 
 

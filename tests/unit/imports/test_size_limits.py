@@ -16,7 +16,7 @@ from nodes.imports.files.workbook import TABLE_ROWS_MAX
 from nodes.imports.files.xlsx_truncation import truncate_sheets
 from nodes.imports.rooms import read_rooms
 from ops.chat import people_import
-from ops.rooms.options.import_files import read_list
+from ops.rooms.options.import_files import read_import_file
 from ops.terminal.exit_codes import CommandExit
 from tests.unit.imports.files import workbook
 
@@ -56,7 +56,7 @@ def test_end_of_a_long_sheet_is_not_parsed(monkeypatch):
     with ZipFile(BytesIO(workbook([["a"]] * 20))) as original, ZipFile(damaged, "w") as copy:
         for name in original.namelist():
             copy.writestr(name, original.read(name).replace(b'<c r="A20"', b'<c r="?"'))
-    [sheet] = workbook_reader._sheets(damaged.getvalue())
+    [sheet] = workbook_reader._visible_sheets(damaged.getvalue())
     assert len(sheet.rows) == 6
 
 
@@ -66,7 +66,7 @@ def test_sheet_with_many_formatted_empty_rows_is_read_to_its_end(monkeypatch):
             sheet.write_blank(row, 0, None, book.add_format({"bold": True}))
 
     monkeypatch.setattr(workbook_reader, "TABLE_ROWS_MAX", 5)
-    [sheet] = workbook_reader._sheets(workbook([["first"], *[[]] * 19, ["last"]], change=format_cells))
+    [sheet] = workbook_reader._visible_sheets(workbook([["first"], *[[]] * 19, ["last"]], change=format_cells))
     assert [cells for _, cells, *_ in sheet.rows] == [["first"], ["last"]]
 
 
@@ -83,4 +83,4 @@ def test_command_refuses_a_huge_file(monkeypatch, tmp_path):
     path = tmp_path / "rooms.csv"
     path.write_bytes(b"x" * 1_000_001)
     with pytest.raises(CommandExit, match="larger than 1 MB"):
-        read_list(path, read_rooms)
+        read_import_file(path, read_rooms)

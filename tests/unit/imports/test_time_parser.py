@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
-from projections.rooms.domain.meeting_times import hour_texts, hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import format_hours_compactly, hour_texts, parse_meeting_times
 
 
 def read(cell: str, *other_cells: str) -> str:
@@ -95,7 +95,7 @@ def test_other_cells_in_the_column_resolve_an_ambiguous_cell() -> None:
 
 def test_exported_meeting_times_can_be_parsed_again() -> None:
     texts = [f"{day} {hour:02d}:00-{hour + 1:02d}:55" for day in ("MO", "TH", "SU") for hour in range(0, 21, 3)]
-    assert read(", ".join(texts)) == ", ".join(hour_texts(hours_of(texts)))
-    short_form = hours_in_short(hours_of(texts))
+    assert read(", ".join(texts)) == ", ".join(hour_texts(parse_meeting_times(texts)))
+    short_form = format_hours_compactly(parse_meeting_times(texts))
     assert short_form.startswith("MO TH SU 00:00-01:55, MO TH SU 03:00-04:55")
     assert read(short_form, "TTh 2:00-3:15") == read(", ".join(texts))

@@ -14,7 +14,7 @@ from nodes.keys.public_keys import (
     PublicKeys,
     allowed_directory,
     new_keys,
-    public_name,
+    public_key_file_name,
     remove_allowed,
     save_allowed,
 )
@@ -31,7 +31,7 @@ def allow(directory: Path, owner: Principal, created: str = EARLY) -> PublicKeys
 
 
 def path_of(directory: Path, public: PublicKeys) -> Path:
-    return allowed_directory(directory) / public_name(public)
+    return allowed_directory(directory) / public_key_file_name(public)
 
 
 def test_adding_or_removing_a_key_file_takes_effect_on_refresh(tmp_path: Path) -> None:
@@ -119,7 +119,7 @@ def test_key_file_with_the_wrong_name_is_ignored(tmp_path: Path) -> None:
     path_of(tmp_path, key).rename(allowed_directory(tmp_path) / "witness.toml")
     allow_list = AllowList(tmp_path)
     assert allow_list.all() == ()
-    assert allow_list.problems == (f"{tmp_path}/allowed/witness.toml must be named {public_name(key)}",)
+    assert allow_list.problems == (f"{tmp_path}/allowed/witness.toml must be named {public_key_file_name(key)}",)
 
 
 @pytest.mark.parametrize("mode", [0o646, 0o664])
@@ -200,7 +200,7 @@ def test_an_unchanged_file_is_not_read_again(tmp_path: Path, monkeypatch: pytest
     monkeypatch.setattr(os, "open", recording_open)
     assert allow_list.refresh()
     assert not allow_list.refresh()
-    assert opened_files == [public_name(new_key)]
+    assert opened_files == [public_key_file_name(new_key)]
 
 
 def test_key_file_that_failed_to_open_is_retried_on_refresh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -16,8 +16,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from zmq.utils import z85
 
-from nodes.keys.file_permissions import refuse_untrusted
-from nodes.keys.key_management import make_missing
+from nodes.keys.file_permissions import check_directory_trusted
+from nodes.keys.key_management import create_missing_keys
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
     KeysError,
@@ -27,11 +27,11 @@ from nodes.keys.public_keys import (
     load_public,
     new_keys,
     owner_of,
-    public_name,
+    public_key_file_name,
     remove_allowed,
     save_allowed,
 )
-from nodes.keys.secret_keys import exposed_secret, load_secret, save_secret, secret_path
+from nodes.keys.secret_keys import load_secret, load_secret_unchecked, save_secret, secret_path
 from nodes.rooms.principals import KINDS, WITNESS, Principal, faculty, principal, program, server
 
 CREATED = "2026-01-31T12:00:00Z"
@@ -63,7 +63,7 @@ def test_saved_keys_are_loaded_unchanged(tmp_path: Path, owner: Principal) -> No
     save_secret(tmp_path, keys)
     save_allowed(tmp_path, keys.public)
     assert load_secret(tmp_path, owner) == keys
-    assert load_public(allowed_directory(tmp_path) / public_name(keys.public)) == keys.public
+    assert load_public(allowed_directory(tmp_path) / public_key_file_name(keys.public)) == keys.public
     assert (keys.signing_seed is not None) == (keys.public.signing is not None) == (owner.kind == "server")
     assert zmq.curve_public(keys.curve_secret) == keys.public.curve
 
@@ -111,7 +111,7 @@ def test_secret_file_accessible_to_other_users_is_refused(
     path = secret_path(tmp_path, stored_keys.principal)
     path.chmod(permissions)
     assert load_error(tmp_path).startswith(f"{path} is accessible to other users; run `chmod go= {path}`")
-    assert exposed_secret(tmp_path, stored_keys.principal) == stored_keys
+    assert load_secret_unchecked(tmp_path, stored_keys.principal) == stored_keys
     path.chmod(0o400)
     assert load_secret(tmp_path, stored_keys.principal) == stored_keys
     path.parent.chmod(0o755)
@@ -121,11 +121,11 @@ def test_secret_file_accessible_to_other_users_is_refused(
 @pytest.mark.parametrize("name", ["secret/server-a.toml", "allowed", "."])
 def test_suggested_chmod_command_repairs_a_path_with_spaces_and_quotes(tmp_path: Path, name: str) -> None:
     directory = tmp_path / "the registrar's keys"
-    make_missing(directory, [server("a")])
+    create_missing_keys(directory, [server("a")])
     (directory / name).chmod(0o777)
 
     def check() -> None:
-        refuse_untrusted(directory, {os.geteuid()})
+        check_directory_trusted(directory, {os.geteuid()})
         load_secret(directory, server("a"))
 
     with pytest.raises(KeysError) as refusal:
@@ -239,7 +239,7 @@ def test_revoking_removes_one_or_all_keys_of_only_that_principal(tmp_path: Path)
     assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == (server_keys[0].fingerprint,)
     assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == ()
     assert remove_allowed(tmp_path, server("a")) == tuple(sorted(public.fingerprint for public in server_keys[1:]))
-    assert [path.name for path in allowed_directory(tmp_path).iterdir()] == [public_name(other_key)]
+    assert [path.name for path in allowed_directory(tmp_path).iterdir()] == [public_key_file_name(other_key)]
     assert remove_allowed(tmp_path / "none", server("a")) == ()
 
 

@@ -12,21 +12,21 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_management import allow_key, make_keys, revoke_keys, rotate_keys
-from nodes.keys.keys_lock import changing
+from nodes.keys.keys_lock import lock_key_directory
 from nodes.keys.public_keys import (
     KeysError,
     allowed_directory,
-    has_revoked,
+    is_principal_revoked,
     new_keys,
-    public_name,
+    public_key_file_name,
     remove_allowed,
     save_allowed,
 )
 from nodes.keys.secret_keys import has_secret, load_secret, save_secret, secret_path
-from nodes.rooms.key_provisioning import ensure_keys, principals_of
+from nodes.rooms.key_provisioning import cluster_principals, ensure_keys
 from nodes.rooms.principals import WITNESS, Principal, faculty, program, server
 from tests.unit.nodes.killed import killed_at_each_change
 
@@ -35,7 +35,7 @@ LONG_AGO, FAR_AHEAD = "2001-01-01T00:00:00Z", "2999-12-31T23:59:58Z"
 
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
-    return one_host(tmp_path, cluster_id="c", faculties=2)
+    return single_host_config(tmp_path, cluster_id="c", faculties=2)
 
 
 def files(directory: Path) -> dict[str, tuple[bytes, int]]:
@@ -47,18 +47,18 @@ def is_allowed_key(directory: Path, owner: Principal) -> bool:
 
 
 def test_ensure_keys_creates_keys_for_every_principal_only_once(config: ClusterConfig) -> None:
-    assert set(map(str, principals_of(config))) == {
+    assert set(map(str, cluster_principals(config))) == {
         "server:a", "server:b", "witness", "faculty:1", "program:1/*", "faculty:2", "program:2/*", "operator:local",
         "auditor:local", "web:a", "web:b",
     }  # fmt: skip
     ensure_keys(config, [faculty(7), faculty(7), WITNESS])
-    assert all(is_allowed_key(config.keys, owner) for owner in (*principals_of(config), faculty(7)))
+    assert all(is_allowed_key(config.keys, owner) for owner in (*cluster_principals(config), faculty(7)))
     assert len(AllowList(config.keys).all()) == 12
 
     files_before = files(config.keys)
     ensure_keys(config, [faculty(7)])
     assert files(config.keys) == files_before
-    larger_config = one_host(config.keys.parent, cluster_id="c", faculties=3)
+    larger_config = single_host_config(config.keys.parent, cluster_id="c", faculties=3)
     ensure_keys(larger_config)
     assert files(config.keys).items() > files_before.items()
     assert is_allowed_key(config.keys, program(3))
@@ -82,7 +82,7 @@ def test_revoked_principal_without_a_local_secret_gets_no_new_key_until_allowed_
     remote_key = new_keys(server("b"), LONG_AGO).public
     allow_key(config.keys, remote_key)
     remove_allowed(config.keys, server("b"), "0" * 16)
-    (allowed_directory(config.keys) / public_name(remote_key)).unlink()
+    (allowed_directory(config.keys) / public_key_file_name(remote_key)).unlink()
     ensure_keys(config)
     assert is_allowed_key(config.keys, server("b")), "the second key was removed, not revoked"
 
@@ -107,9 +107,9 @@ def test_principal_is_marked_revoked_only_when_its_last_key_is_revoked(config: C
     for public in (first_key, second_key):
         allow_key(config.keys, public)
     revoke_keys(config.keys, server("b"), first_key.fingerprint)
-    assert not has_revoked(config.keys, server("b"))
+    assert not is_principal_revoked(config.keys, server("b"))
     revoke_keys(config.keys, server("b"), second_key.fingerprint)
-    assert has_revoked(config.keys, server("b"))
+    assert is_principal_revoked(config.keys, server("b"))
 
 
 @pytest.mark.parametrize("damage", ["", "no TOML", None])
@@ -119,7 +119,7 @@ def test_ensure_keys_creates_no_secret_for_a_principal_on_another_host(
     remote_key = new_keys(server("b"), LONG_AGO).public
     save_allowed(config.keys, remote_key)
     if damage is not None:
-        (allowed_directory(config.keys) / public_name(remote_key)).write_text(damage)
+        (allowed_directory(config.keys) / public_key_file_name(remote_key)).write_text(damage)
     ensure_keys(config)
     assert not secret_path(config.keys, server("b")).exists()
     assert AllowList(config.keys).newest(server("b")) == (remote_key if damage is None else None)
@@ -139,7 +139,7 @@ def test_keys_can_be_created_without_being_allowed(tmp_path: Path) -> None:
     public = make_keys(tmp_path, WITNESS, let_in=False)
     assert AllowList(tmp_path).all() == ()
     assert load_secret(tmp_path, WITNESS).public == public
-    assert (tmp_path / "public" / public_name(public)).exists()
+    assert (tmp_path / "public" / public_key_file_name(public)).exists()
 
 
 def test_rotation_replaces_the_local_key_but_not_those_of_other_hosts(tmp_path: Path) -> None:
@@ -228,12 +228,12 @@ def test_concurrent_rotations_leave_only_the_current_key_allowed(tmp_path: Path)
 
 
 def test_waiting_for_the_key_lock_times_out_and_names_its_holder(tmp_path: Path) -> None:
-    with changing(tmp_path), pytest.raises(KeysError) as raised, changing(tmp_path, within_s=0.05):
+    with lock_key_directory(tmp_path), pytest.raises(KeysError) as raised, lock_key_directory(tmp_path, within_s=0.05):
         pass
     assert str(raised.value) == (
         f"the keys in {tmp_path} are being changed by process {os.getpid()}: try again when it is done"
     )
-    with changing(tmp_path):
+    with lock_key_directory(tmp_path):
         pass
 
 

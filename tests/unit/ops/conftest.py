@@ -9,7 +9,7 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario
@@ -20,7 +20,7 @@ from tests.unit.rooms.driver import Driver
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Create an empty, stopped cluster."""
     directory = tmp_path_factory.mktemp("cluster")
-    port = free_base_port()
+    port = find_free_base_port()
     assert aulario("init", "--dir", directory, "--base-port", port, "--faculties", 1).returncode == 0
     return directory
 

@@ -18,7 +18,7 @@ from nodes.keys.public_keys import load_public, new_keys
 from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
-from ops.log.checkpoint_text import read_saved, to_plain
+from ops.log.checkpoint_text import checkpoint_to_json, read_saved_checkpoints
 from ops.log.saved_results import read_results
 from ops.terminal.exit_codes import CommandExit
 
@@ -28,11 +28,11 @@ ENCODINGS = {
     "UTF-16, high byte first": (BOM_UTF16_BE, "utf-16-be"),
 }
 RESULT = '{"faculty_id": 1, "transaction_id": "Diseño", "status": "UNKNOWN"}\r\n'
-SIGNED = to_plain(SignedCheckpoint(Checkpoint("Diseño", "a", "7f3e", 1, 9, bytes(32), 5), bytes(64)), None)
+SIGNED = checkpoint_to_json(SignedCheckpoint(Checkpoint("Diseño", "a", "7f3e", 1, 9, bytes(32), 5), bytes(64)), None)
 KEY = new_keys(principal("witness"), "2026-01-31T12:00:00Z").public.curve.decode()
 FILES: dict[str, tuple[str, Callable[[Path], Any]]] = {
     "results.jsonl": (RESULT * 2, read_results),
-    "saved.json": (json.dumps(SIGNED, ensure_ascii=False) + "\r\n", read_saved),
+    "saved.json": (json.dumps(SIGNED, ensure_ascii=False) + "\r\n", read_saved_checkpoints),
     "aulario.toml": ('term = "Otoño"\r\n', lambda path: load(path, {}, {})),
     "rooms.csv": ("id,kind,building,seats\r\nB01-C01,classroom,Diseño,40\r\n", lambda path: load_catalog(path).rooms),
     "witness.toml": (

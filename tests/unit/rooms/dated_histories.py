@@ -16,7 +16,7 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.history.store import RequestHistory
@@ -33,12 +33,12 @@ ROOMS = (
 )  # fmt: skip
 IDS = [room.id for room in ROOMS]
 HOURS = [
-    hours_of(texts) for texts in (
+    parse_meeting_times(texts) for texts in (
         ["MO 08:00-10:00"], ["MO 08:00-10:00", "WE 08:00-10:00"], ["MO 09:00-11:00", "MO 11:00-12:00"],
         ["WE 09:30-10:30"], ["MO 08:00-10:00", "SU 08:00-09:00"],
     )
 ]  # fmt: skip
-WEEKS = [weeks_of(texts) for texts in (["2"], ["2-3"], ["1", "3"], ["4-6"])]
+WEEKS = [parse_week_ranges(texts) for texts in (["2"], ["2-3"], ["1", "3"], ["4-6"])]
 MONDAY = date(2026, 8, 31)
 
 
@@ -47,7 +47,7 @@ class DatedHistory:
 
     def __init__(self, seed):
         self.random = Random(seed)
-        self.driver = Driver(RoomsMachine(Catalog.listed(ROOMS)))
+        self.driver = Driver(RoomsMachine(Catalog.in_given_order(ROOMS)))
         self.history = RequestHistory()
         self.corrections = []
         self._count = 0
@@ -118,7 +118,7 @@ class DatedHistory:
 
     def _period(self):
         choice = self.random.choice
-        hours = choice([hours_of(["MO 09:00-09:30"]), hours_of(["WE 00:00-24:00"])])
+        hours = choice([parse_meeting_times(["MO 09:00-09:30"]), parse_meeting_times(["WE 00:00-24:00"])])
         return choice([Period((), choice(WEEKS)), Period(hours, choice(WEEKS)), Period(hours)])
 
     def _correction(self, **fields):
@@ -181,7 +181,7 @@ class RunningTermHistory(DatedHistory):
     def __init__(self, seed):
         super().__init__(seed)
         self.today = MONDAY - timedelta(2)
-        self.driver = Driver(RoomsMachine(Catalog.listed(ROOMS), today=lambda _: self.today))
+        self.driver = Driver(RoomsMachine(Catalog.in_given_order(ROOMS), today=lambda _: self.today))
         for term, first in ((TERM, self.random.choice([0, 0, 2, -1])), (OTHER_TERM, self.random.choice([6, 7, 15]))):
             if self.random.random() < 0.85:
                 self.do(SetTermDates(self.new_id(), term, OPERATOR, str(MONDAY + timedelta(first)), "2026-10-09"))

@@ -376,7 +376,7 @@ def test_a10_ended_holds_are_removed_from_the_deadline_heap(driver: Driver) -> N
     for number in range(1_000):
         driver.reserve(f"t{number}", 1, 0)
         driver.reject(f"t{number}")
-    assert len(driver.machine.inventory.holds._heap) < 100
+    assert len(driver.machine.inventory.holds._deadline_heap) < 100
 
 
 def test_a11_every_event_records_the_actor_and_request_id(driver: Driver) -> None:

@@ -15,8 +15,8 @@ from nodes.transport.connection_limits import (
     ConnectionLimits,
     ExcessConnection,
     TooFewDescriptors,
+    default_limits,
     limits_within,
-    wanted_limits,
 )
 
 SERVER_LISTENERS = (
@@ -31,48 +31,48 @@ KEYS = "abc"
 
 def test_oldest_unidentified_connection_is_evicted_first() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(8, 2))
-    assert not limiter.accepted(1, 0) and not limiter.accepted(2, 1)
-    assert limiter.accepted(3, 2) == [ExcessConnection(1, None)]
-    assert not limiter.heard(2, "a")
-    assert not limiter.accepted(4, 3), "an identified peer does not count as new"
+    assert not limiter.on_accepted(1, 0) and not limiter.on_accepted(2, 1)
+    assert limiter.on_accepted(3, 2) == [ExcessConnection(1, None)]
+    assert not limiter.record_owner(2, "a")
+    assert not limiter.on_accepted(4, 3), "an identified peer does not count as new"
 
 
 def test_connection_older_than_a_handshake_no_longer_counts_as_new() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(8, 1))
-    limiter.accepted(1, 0)
-    assert not limiter.accepted(2, NEW_US)
-    assert limiter.accepted(3, NEW_US) == [ExcessConnection(2, None)]
+    limiter.on_accepted(1, 0)
+    assert not limiter.on_accepted(2, NEW_US)
+    assert limiter.on_accepted(3, NEW_US) == [ExcessConnection(2, None)]
 
 
 def test_owner_with_the_most_connections_loses_its_newest_connection() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(4, 8))
     for fd, owner in enumerate("abaa"):
-        assert not limiter.heard(fd, owner)
-    assert limiter.heard(4, "b") == [ExcessConnection(3, "a")]
-    assert limiter.heard(5, "c") in ([ExcessConnection(2, "a")], [ExcessConnection(4, "b")])
+        assert not limiter.record_owner(fd, owner)
+    assert limiter.record_owner(4, "b") == [ExcessConnection(3, "a")]
+    assert limiter.record_owner(5, "c") in ([ExcessConnection(2, "a")], [ExcessConnection(4, "b")])
     assert limiter.owner_of(0) == "a"
 
 
 def test_connections_that_send_nothing_share_one_quota() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(2, 8))
     for fd in range(3):
-        limiter.accepted(fd, 0)
-    assert not limiter.heard(9, "a")
-    assert limiter.accepted(10, NEW_US) == [ExcessConnection(1, None), ExcessConnection(2, None)]
+        limiter.on_accepted(fd, 0)
+    assert not limiter.record_owner(9, "a")
+    assert limiter.on_accepted(10, NEW_US) == [ExcessConnection(1, None), ExcessConnection(2, None)]
     assert limiter.owner_of(0) is None
 
 
 def test_closed_connection_frees_its_slot() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(1, 1))
     for fd in range(10):
-        assert not limiter.accepted(fd, 0) and not limiter.heard(fd, "a")
-        limiter.ended(fd)
+        assert not limiter.on_accepted(fd, 0) and not limiter.record_owner(fd, "a")
+        limiter.on_closed(fd)
 
 
 def test_connection_identified_before_its_accept_event_does_not_count_as_new() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(8, 1))
-    limiter.heard(1, "a")
-    assert not limiter.accepted(1, 0) and not limiter.accepted(2, 0)
+    limiter.record_owner(1, "a")
+    assert not limiter.on_accepted(1, 0) and not limiter.on_accepted(2, 0)
 
 
 ACTION = st.tuples(st.sampled_from(("connect", "send", "close", "wait")), st.integers(0, 20), st.sampled_from(KEYS))
@@ -87,11 +87,11 @@ def test_random_connections_stay_within_limits_and_only_the_largest_owner_is_evi
     for action, fd, key in actions:
         evicted: list[ExcessConnection] = []
         if action == "connect" and fd not in open_connections:
-            evicted, open_connections[fd] = limiter.accepted(fd, now_us), None
+            evicted, open_connections[fd] = limiter.on_accepted(fd, now_us), None
         elif action == "send" and fd in open_connections:
-            evicted, open_connections[fd] = limiter.heard(fd, key), key
+            evicted, open_connections[fd] = limiter.record_owner(fd, key), key
         elif action == "close":
-            limiter.ended(fd)
+            limiter.on_closed(fd)
             open_connections.pop(fd, None)
         elif action == "wait":
             now_us += NEW_US
@@ -106,13 +106,13 @@ def test_random_connections_stay_within_limits_and_only_the_largest_owner_is_evi
 
 
 def test_every_listener_gets_its_full_limit_if_descriptors_are_plentiful() -> None:
-    assert limits_within(1 << 20, SERVER_LISTENERS) == {name: wanted_limits(name) for name in SERVER_LISTENERS}
+    assert limits_within(1 << 20, SERVER_LISTENERS) == {name: default_limits(name) for name in SERVER_LISTENERS}
 
 
 def test_client_listeners_share_the_remainder_if_descriptors_are_scarce() -> None:
     limits = limits_within(4_096, SERVER_LISTENERS)
     assert {name: limits[name] for name in SERVER_LISTENERS[2:]} == {
-        name: wanted_limits(name) for name in SERVER_LISTENERS[2:]
+        name: default_limits(name) for name in SERVER_LISTENERS[2:]
     }
     assert sum(map(sum, limits.values())) <= 4_096 - OWN_DESCRIPTORS
     assert all(min(limit) > 0 for limit in limits.values())

@@ -56,7 +56,7 @@ class QueueHarness:
     def turn(self, room: int = PLENTY) -> Counter[str]:
         """Run one loop iteration, and return the number of requests processed per sender."""
         count_before = len(self.order)
-        self.queues.take_turn(room, ClockReading(self.now_us, self.now_us))
+        self.queues.process_queued(room, ClockReading(self.now_us, self.now_us))
         return Counter(self.order[count_before:])
 
     def _is_void(self, message: Message, now: ClockReading) -> bool:
@@ -69,9 +69,9 @@ class QueueHarness:
         message.remaining -= processed
         self.order += [message.sender] * processed
         for _ in range(processed):
-            self.queues.begin(message.sender)
+            self.queues.begin_request(message.sender)
             if self.is_answered:
-                self.queues.end(message.sender)
+                self.queues.end_request(message.sender)
         return ProcessingProgress(processed, is_finished=not message.remaining)
 
 
@@ -209,10 +209,10 @@ def test_in_flight_limit_blocks_a_sender_until_its_requests_are_answered() -> No
     harness.enqueue("a", 100)
     harness.enqueue("b", 100)
     assert harness.turn() == {"a": 7, "b": 7}
-    harness.queues.end("a")
+    harness.queues.end_request("a")
     assert harness.turn() == {"a": 1}
-    harness.queues.forget_under_way()
-    harness.queues.end("a")  # a request from before the reset
+    harness.queues.reset_in_flight()
+    harness.queues.end_request("a")  # a request from before the reset
     assert harness.turn() == {"a": 7, "b": 7}
 
 

@@ -308,7 +308,7 @@ def test_a_refused_key_that_leaves_early_is_counted_once(
     peer = harness.connect(PROGRAM)
     harness.turn_until(harness.refusal_counts)
     peer.close()
-    harness.turn_until(lambda: not harness.listener._monitor._open)
+    harness.turn_until(lambda: not harness.listener._monitor._open_connections)
     assert harness.refusal_counts() == {rejection_log.WRONG_ROLE: 1}
     host, port = harness.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
@@ -317,12 +317,12 @@ def test_a_refused_key_that_leaves_early_is_counted_once(
 
 def test_idle_authenticated_peer_is_not_counted_as_refused_during_another_handshake(harness: ListenerHarness) -> None:
     peer = harness.connect(FACULTY)
-    harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT) and not harness.listener._monitor._handshakes)
+    harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT) and not harness.listener._monitor._handshake_count)
     host, port = harness.endpoint.removeprefix("tcp://").split(":")
     with tcp.create_connection((host, int(port))):
-        harness.turn_until(lambda: len(harness.listener._monitor._open) == 2)
+        harness.turn_until(lambda: len(harness.listener._monitor._open_connections) == 2)
         peer.close()
-        harness.turn_until(lambda: len(harness.listener._monitor._open) < 2)
+        harness.turn_until(lambda: len(harness.listener._monitor._open_connections) < 2)
         assert not harness.refusal_counts()
 
 
@@ -419,7 +419,7 @@ def test_unread_messages_of_a_revoked_session_are_dropped(harness: ListenerHarne
     for _ in range(3):
         peer.send_multipart([b"", b"after"])
     assert harness.listener.socket.poll(60_000)
-    harness.listener.end_revoked()
+    harness.listener.disconnect_revoked()
     harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.REVOKED))
     assert len(harness.received) == 1
 
@@ -472,7 +472,7 @@ def test_reply_to_a_revoked_session_is_dropped_and_counted(harness: ListenerHarn
     remove_allowed(harness.keys, FACULTY)
     assert isinstance(harness.security, CurveSecurity)
     harness.security.allow_list.refresh()
-    harness.listener.end_revoked()
+    harness.listener.disconnect_revoked()
     assert harness.listener.send(harness.received[0].session, b"", b"secret") == rejection_log.REVOKED
     assert harness.refusal_counts() == {rejection_log.REVOKED: 1}
     assert not peer.poll(100)
@@ -501,11 +501,11 @@ def test_message_read_after_its_connection_closed_is_delivered_but_gets_no_reply
     harness.turn_until(lambda: harness.listener.socket.poll(1))
     assert harness.listener._monitor is not None
     monitor = harness.listener._monitor
-    harness.turn_until(lambda: monitor._open)
-    (fd,) = monitor._open
+    harness.turn_until(lambda: monitor._open_connections)
+    (fd,) = monitor._open_connections
     peer.close()
     # libzmq reports a disconnection just before it closes the descriptor.
-    harness.turn_until(lambda: not monitor._open and address_of(fd) == UNKNOWN_ADDRESS)
+    harness.turn_until(lambda: not monitor._open_connections and address_of(fd) == UNKNOWN_ADDRESS)
     harness.loop.register(harness.listener.socket, harness._on_ready)
     harness.turn_until(lambda: harness.received)
     assert harness.listener.send(harness.received[0].session, b"", b"answer") == PEER_GONE
@@ -559,8 +559,8 @@ def test_allowing_another_key_ends_no_connection(harness: ListenerHarness) -> No
 
 def test_paused_listener_resumes_reading_at_its_latest_deadline(harness: ListenerHarness) -> None:
     peer, _ = harness.open_session(FACULTY, b"first")
-    harness.listener.rest(SOON_US)
-    harness.listener.rest(2 * SOON_US)
+    harness.listener.pause_reading(SOON_US)
+    harness.listener.pause_reading(2 * SOON_US)
     assert harness.listener.deadline() == 2 * SOON_US
     peer.send_multipart((b"", b"second"))
     while not harness.listener.socket.poll(1, zmq.POLLIN):
@@ -571,7 +571,7 @@ def test_paused_listener_resumes_reading_at_its_latest_deadline(harness: Listene
     harness.listener.tick(ClockReading(2 * SOON_US, 0))
     harness.turn_until(lambda: len(harness.received) == 2)
     assert harness.listener.deadline() is None
-    harness.listener.rest(3 * SOON_US)  # teardown must also work while paused
+    harness.listener.pause_reading(3 * SOON_US)  # teardown must also work while paused
 
 
 class StaleFrame:
@@ -595,8 +595,8 @@ def test_stale_frame_does_not_displace_the_session_that_reuses_its_descriptor(
 ) -> None:
     peer, session = harness.open_session(FACULTY, b"asked")
     stale_route = (int.from_bytes(session.route[1:]) - route_offset) % (1 << 32)
-    stale_session = harness.listener._session(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
-    assert harness.listener.is_over(stale_session)
+    stale_session = harness.listener._session_for(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
+    assert harness.listener.is_session_closed(stale_session)
     assert harness.listener.send(session, b"", b"answer") is None
     harness.turn_until(lambda: peer.poll(1))
     assert peer.recv_multipart() == [b"", b"answer"]
@@ -604,9 +604,9 @@ def test_stale_frame_does_not_displace_the_session_that_reuses_its_descriptor(
 
 def test_newer_connection_reclaims_its_descriptor_from_a_stale_session(harness: ListenerHarness) -> None:
     peer, session = harness.open_session(FACULTY, b"asked")
-    harness.listener._forget(session.fd)
+    harness.listener._forget_session(session.fd)
     stale_route = (int.from_bytes(session.route[1:]) - 1) % (1 << 32)
-    harness.listener._session(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
+    harness.listener._session_for(b"\0" + stale_route.to_bytes(4), StaleFrame(session.fd))  # type: ignore[arg-type]
     peer.send_multipart((b"", b"asked again"))
     harness.turn_until(lambda: len(harness.received) == 2)
     assert harness.listener.send(session, b"", b"answer") is None

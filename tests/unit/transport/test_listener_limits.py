@@ -226,8 +226,8 @@ def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: Har
     with closing(
         Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     ) as heartbeat_listener:
-        harness.turn_until(lambda: heartbeat_listener._limiter._owners)
-        [fd] = heartbeat_listener._limiter._owners
+        harness.turn_until(lambda: heartbeat_listener._limiter._owner_by_fd)
+        [fd] = heartbeat_listener._limiter._owner_by_fd
         harness.turn_until(
             lambda: (received_bytes(fd) or 0) > FLOOD_BYTES or refused_at(harness, authorization.HEARTBEATS)
         )
@@ -257,8 +257,8 @@ def test_subscriber_connection_is_attributed_to_its_principal(make_harness: Harn
     heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     curve = CurveSecurity(harness.keys, FACULTY, NAMES)
     harness.track(sockets.heartbeat_sub(harness._client_context, sockets.bound_endpoint(pub), b"", SERVER, curve))
-    harness.turn_until(lambda: any(heartbeat_listener._limiter._owned))
-    assert [owner.partition("#")[0] for owner in heartbeat_listener._limiter._owned] == [str(FACULTY)]
+    harness.turn_until(lambda: any(heartbeat_listener._limiter._fds_by_owner))
+    assert [owner.partition("#")[0] for owner in heartbeat_listener._limiter._fds_by_owner] == [str(FACULTY)]
     heartbeat_listener.close()
 
 
@@ -269,8 +269,8 @@ def test_new_subscriber_can_connect_after_the_last_one_left(make_harness: Harnes
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:
             peer.sendall(frame(b"\x01topic"))
-            harness.turn_until(lambda: heartbeat_listener._limiter._owned)
-        harness.turn_until(lambda: not heartbeat_listener._limiter._owned)
+            harness.turn_until(lambda: heartbeat_listener._limiter._fds_by_owner)
+        harness.turn_until(lambda: not heartbeat_listener._limiter._fds_by_owner)
     harness.turn_until(lambda: not pub.poll(0))
     assert not refused_at(harness, authorization.HEARTBEATS)
     heartbeat_listener.close()

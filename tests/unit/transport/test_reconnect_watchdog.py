@@ -49,8 +49,8 @@ class Subscriber:
         )
         self._stack.callback(sub.close)
         self.loop.register(sub, lambda now: self.received.append(sub.recv_multipart()))
-        self.reconnector.keep(sub)
-        self._stack.callback(self.reconnector.drop, sub)
+        self.reconnector.watch_socket(sub)
+        self._stack.callback(self.reconnector.unwatch_socket, sub)
 
     def serve(self, port: int | None = None) -> sockets.Socket:
         """Start the server's beacon publisher and its authenticator."""
@@ -154,7 +154,7 @@ def test_ordinary_disconnection_is_left_to_libzmq(subscriber: Subscriber, stack:
     subscriber.subscribe(relay.port)
     for _ in range(3):
         subscriber.turn_until(lambda: subscriber.receives(pub))
-        relay.cut()
-        relay.restore()
+        relay.disconnect_and_refuse()
+        relay.resume_forwarding()
     subscriber.turn_until(lambda: subscriber.receives(pub))
     assert subscriber.reconnects == 0

@@ -16,7 +16,7 @@ from typing import NamedTuple
 import pytest
 from structlog.testing import capture_logs
 
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.keys.key_management import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.errors import BindFailed
@@ -37,7 +37,7 @@ from nodes.transport import reopen_on_key_change, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 
 class PortBlocker:
@@ -134,7 +134,7 @@ KINDS = {
 
 @pytest.fixture(params=KINDS)
 def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[RunningProcess]:
-    config = one_host(tmp_path, cluster_id="c", faculties=2, base_port=free_base_port())
+    config = single_host_config(tmp_path, cluster_id="c", faculties=2, base_port=find_free_base_port())
     kind = KINDS[request.param]
     initialise(config)
     ensure_keys(config)

@@ -12,7 +12,7 @@ from msgspec import Meta
 from ops.rooms.services.timetable import TimetableFilters, UnknownName, resolve_filters
 from ops.web.api.endpoints import INTEGER_MAX, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, not_found
+from ops.web.api.problems import ApiError, not_found_error
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -46,9 +46,11 @@ async def select_term(api: ApiContext, term: str | None, as_of: int | None = Non
     term_name, seq = api.term(term), api.history.seq if as_of is None else as_of
     term_history = api.history.terms.get(term_name)
     if term_history is not None and term_history.opened_seq <= seq:
-        return TermState(term_name, seq, True, term_history.catalog_at(seq).offered, term_history.calendar_at(seq))
+        return TermState(
+            term_name, seq, True, term_history.catalog_at(seq).current_rooms, term_history.calendar_at(seq)
+        )
     if seq < api.history.seq:  # today's configuration says nothing about earlier rooms
-        raise not_found("term", f"{term_name} as of event {seq}")
+        raise not_found_error("term", f"{term_name} as of event {seq}")
     return TermState(term_name, seq, False, api.configured_rooms, api.room_maps.calendar(term_name))
 
 
@@ -59,21 +61,21 @@ def select_filters(
     try:
         return resolve_filters(api.history, term.name, term.rooms, TimetableFilters(room, building, program))
     except UnknownName as error:
-        raise not_found(error.kind, error.name) from None
+        raise not_found_error(error.kind, error.name) from None
 
 
 async def require_event(api: ApiContext, field: str, seq: int) -> None:
     """Raise a 409 unless the log reaches event `seq`."""
     with suppress(TimeoutError):
         async with asyncio.timeout(_CATCH_UP_S):
-            await api.follower.reads(seq)
+            await api.follower.wait_for_seq(seq)
     if seq > api.history.seq:
-        raise other_log(field, f"there is no event {seq}; the log ends at {api.history.seq}")
+        raise log_mismatch_error(field, f"there is no event {seq}; the log ends at {api.history.seq}")
 
 
-def other_log(field: str, reason: str) -> ApiError:
+def log_mismatch_error(field: str, reason: str) -> ApiError:
     return ApiError(409, f"{reason}. Was the cluster restored from a backup?", code="OTHER_LOG", field=field)
 
 
-def next_page(call: Call, **parameters: object) -> str:
+def next_page_url(call: Call, **parameters: object) -> str:
     return str(call.request.url.include_query_params(**parameters))

@@ -12,11 +12,11 @@ from msgspec import Meta, Struct
 from ops.terminal import time_zone
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import bad_field, not_found
+from ops.web.api.problems import invalid_field_error, not_found_error
 from ops.web.api.reading.common_parameters import TermState, select_term
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import YEARS
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
@@ -68,28 +68,30 @@ class _DayCache:
 
     def __init__(self, api: ApiContext) -> None:
         self._api = api
-        self._latest: dict[tuple[object, ...], _CachedDay] = {}
+        self._cached_days: dict[tuple[object, ...], _CachedDay] = {}
 
     async def day(self, query: DayQuery) -> Day:
         key, now = (query.term, query.room, query.date), time_zone.now()
         slot = now.timestamp() // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
-        sign = self._latest.get(key)
+        sign = self._cached_days.get(key)
         if sign is None or sign.slot != slot or self._is_outdated(sign):
-            day, rooms_by_term = await self._compute(query, now)
-            if len(self._latest) >= _CACHED_MAX:
-                self._latest.clear()
-            sign = self._latest[key] = _CachedDay(day, rooms_by_term, self._api.history.seq, slot)
+            day, rooms_by_term = await self._compute_day(query, now)
+            if len(self._cached_days) >= _CACHED_MAX:
+                self._cached_days.clear()
+            sign = self._cached_days[key] = _CachedDay(day, rooms_by_term, self._api.history.seq, slot)
         return sign.day
 
     def _is_outdated(self, sign: _CachedDay) -> bool:
         changes = self._api.follower.campus.changes
-        return any(changes.since(sign.seq, term, rooms) != set() for term, rooms in sign.rooms_by_term.items())
+        return any(changes.changed_since(sign.seq, term, rooms) != set() for term, rooms in sign.rooms_by_term.items())
 
-    async def _compute(self, query: DayQuery, now: dt.datetime) -> tuple[Day, Mapping[str, Sequence[str]]]:
+    async def _compute_day(self, query: DayQuery, now: dt.datetime) -> tuple[Day, Mapping[str, Sequence[str]]]:
         """Return the response, and the single rooms of each term that it depends on."""
         api, today = self._api, now.date()
         date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
-        names_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
+        names_by_day = {
+            day: [query.term] if query.term else api.room_maps.terms_for_date(day) for day in (date, *next_days)
+        }
         default = query.term or api.room_maps.default_term
         rooms = await _find_room_in_terms(api, query.room, (*chain.from_iterable(names_by_day.values()), default))
         # A term that lacks the room says nothing about it.
@@ -97,7 +99,7 @@ class _DayCache:
         meetings = []
         for term, room in rooms.values():
             days = {day for day, names in terms_by_day.items() if term.name in names}
-            meetings += _meetings(api.history, term, room, days, today)
+            meetings += _room_meetings(api.history, term, room, days, today)
         meetings.sort(key=lambda meeting: (meeting.start, meeting.end))
         day = Day(
             room=next(room.id for _, room in rooms.values()),
@@ -113,8 +115,8 @@ class _DayCache:
 async def get_day(call: Call, parameters: DayQuery) -> Day:
     """Return a room's meetings on one date, with the current and the next meeting."""
     if parameters.date is not None and parameters.date.year not in YEARS:
-        raise bad_field("date", f"expected a date in the years {YEARS[0]} to {YEARS[-1]}")
-    return await call.api.service(_DayCache).day(parameters)
+        raise invalid_field_error("date", f"expected a date in the years {YEARS[0]} to {YEARS[-1]}")
+    return await call.api.get_service(_DayCache).day(parameters)
 
 
 async def _find_room_in_terms(
@@ -124,14 +126,14 @@ async def _find_room_in_terms(
     rooms: dict[str, tuple[TermState, Room]] = {}
     for name in dict.fromkeys(term_names):
         term = await select_term(api, name)
-        if room := _room(term, room_name):
+        if room := _find_room(term, room_name):
             rooms[name] = term, room
     if not rooms:
-        raise not_found("room", room_name)
+        raise not_found_error("room", room_name)
     return rooms
 
 
-def _meetings(
+def _room_meetings(
     history: RequestHistory, term: TermState, room: Room, days: set[dt.date], today: dt.date
 ) -> list[DayMeeting]:
     """Return a term's meetings in a room on some days, of which at most one lies outside the coming week."""
@@ -142,10 +144,10 @@ def _meetings(
     for day in days:
         if not today <= day <= today + _AHEAD:
             meetings += placements.meetings_in(room.id, day, day)
-    return [_meeting(history, term.name, meeting) for meeting in meetings if meeting.day in days]
+    return [_build_day_meeting(history, term.name, meeting) for meeting in meetings if meeting.day in days]
 
 
-def _meeting(history: RequestHistory, term: str, meeting: DatedMeeting) -> DayMeeting:
+def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting) -> DayMeeting:
     section, requirements = meeting.section, meeting.section.fit
     start, end = time_zone.local_interval(meeting.day, meeting.start, meeting.end)
     return DayMeeting(
@@ -155,11 +157,11 @@ def _meeting(history: RequestHistory, term: str, meeting: DatedMeeting) -> DayMe
     )  # fmt: skip
 
 
-def _room(term: TermState, text: str) -> Room | None:
+def _find_room(term: TermState, text: str) -> Room | None:
     """Return a single or joined room by its id, however it is spelled."""
-    key = spelling(text)
+    key = normalize_name(text)
     match = next((room for room in term.rooms if room.id == text), None)
-    return match or next((room for room in term.rooms if spelling(room.id) == key), None)
+    return match or next((room for room in term.rooms if normalize_name(room.id) == key), None)
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,)),)

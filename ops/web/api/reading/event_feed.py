@@ -20,7 +20,7 @@ import msgspec
 from es.codec import Batch, decode_batch
 from es.errors import EsError
 from es.log.lmdb_log import DATA_FILE
-from ops.log.reader import opened
+from ops.log.reader import open_log_readonly
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.history.export import EventExporter
@@ -52,8 +52,8 @@ class _Window:
     def start(self) -> int:
         return self.end - len(self.events)
 
-    def export(self, batch: Batch) -> None:
-        self.extend(map(msgspec.json.encode, self.exporter.feed(batch)), batch.last_seq)
+    def append_batch(self, batch: Batch) -> None:
+        self.extend(map(msgspec.json.encode, self.exporter.export_batch(batch)), batch.last_seq)
 
     def extend(self, events: Iterable[bytes], end: int) -> None:
         self.events += events
@@ -68,9 +68,9 @@ class EventFeed:
         self._history, self._data_dirs = follower.history, list(data_dirs)
         self._recent_events: OrderedDict[int, bytes] = OrderedDict()
         """Encoded batches by their first event."""
-        self._windows: list[_Window] = []
+        self._cached_windows: list[_Window] = []
         """The most recently used is last."""
-        self._append_signal = asyncio.Event()
+        self._new_event_signal = asyncio.Event()
         self._load_task: asyncio.Task[bool] | None = None
         follower.on_batch = self._on_batch
 
@@ -82,16 +82,16 @@ class EventFeed:
             if window := next(
                 (
                     cached_window
-                    for cached_window in self._windows
+                    for cached_window in self._cached_windows
                     if cached_window.start <= after_seq < cached_window.end
                 ),
                 None,
             ):
-                self._use(window)
+                self._mark_recently_used(window)
                 events += window.events[after_seq - window.start : last - window.start]
                 after_seq = min(last, window.end)
             else:
-                await self._advance(after_seq)
+                await self._advance_window_to(after_seq)
         return events
 
     async def wait(self, after_seq: int, timeout_s: float) -> None:
@@ -99,37 +99,38 @@ class EventFeed:
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while self._history.seq <= after_seq:
-                    await self._append_signal.wait()
+                    await self._new_event_signal.wait()
 
     def _on_batch(self, batch: Batch) -> None:
         self._recent_events[batch.first_seq] = batch.data
         while next(iter(self._recent_events)) < batch.first_seq - RECENT_EVENTS:
             self._recent_events.popitem(last=False)
-        self._append_signal.set()
-        self._append_signal.clear()
+        self._new_event_signal.set()
+        self._new_event_signal.clear()
 
-    def _use(self, window: _Window) -> None:
-        self._windows = [*(cached_window for cached_window in self._windows if cached_window is not window), window][
-            -WINDOWS_MAX:
-        ]
+    def _mark_recently_used(self, window: _Window) -> None:
+        self._cached_windows = [
+            *(cached_window for cached_window in self._cached_windows if cached_window is not window),
+            window,
+        ][-WINDOWS_MAX:]
 
-    async def _advance(self, position: int) -> None:
+    async def _advance_window_to(self, position: int) -> None:
         """Make progress toward a window that has the event after `position`."""
-        earlier_windows = (cached_window for cached_window in self._windows if cached_window.end <= position)
+        earlier_windows = (cached_window for cached_window in self._cached_windows if cached_window.end <= position)
         window = max(earlier_windows, key=lambda cached_window: cached_window.end, default=None) or _Window()
         if window.end + 1 in self._recent_events:
-            self._use(window)
+            self._mark_recently_used(window)
             goal = window.end + _STEP_EVENTS
             while window.end < goal and (data := self._recent_events.get(window.end + 1)):
-                window.export(decode_batch(data))
+                window.append_batch(decode_batch(data))
             await asyncio.sleep(0)
             return
         if self._load_task is None or self._load_task.done():
-            self._load_task = asyncio.create_task(self._load(window, position))
+            self._load_task = asyncio.create_task(self._load_window(window, position))
         if not await asyncio.shield(self._load_task):  # a caller that gives up will ask again
             raise LogUnreadable
 
-    async def _load(self, base: _Window, position: int) -> bool:
+    async def _load_window(self, base: _Window, position: int) -> bool:
         """Read the events around `position` from any log, continuing from `base`. Return whether that succeeded."""
         end_seq = min(position + LOAD_EVENTS, self._history.seq)
         expected_hash = self._history.hash_of(end_seq)
@@ -145,7 +146,7 @@ class EventFeed:
                         base.exporter = loaded.exporter
                         base.extend(loaded.events, loaded.end)
                         loaded = base
-                    self._use(loaded)
+                    self._mark_recently_used(loaded)
                     self._data_dirs = list(dict.fromkeys([data_dir, *self._data_dirs]))  # try it first next time
                     return True
         return False
@@ -160,7 +161,7 @@ def _read_window(
     """
     window = _Window()
     window.exporter = exporter
-    with opened(data_dir) as log:
+    with open_log_readonly(data_dir) as log:
         last = log.batch_at(end_seq)
         if last is None or last.hash != expected_hash:
             return
@@ -168,7 +169,7 @@ def _read_window(
             if batch.last_seq <= after_seq:
                 exporter.skip(batch)
             else:
-                window.export(batch)
+                window.append_batch(batch)
             if batch.last_seq >= end_seq:
                 break
     yield window

@@ -16,8 +16,8 @@ from starlette.types import Message, Receive, Scope, Send
 from ops.web.api.dispatcher import json_response, wants_event_stream
 from ops.web.api.endpoints import INTEGER_MAX, Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import EVENT_STREAM, ApiError, bad_field, unavailable
-from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, other_log, require_event
+from ops.web.api.problems import EVENT_STREAM, ApiError, invalid_field_error, unavailable_error
+from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, log_mismatch_error, require_event
 from ops.web.api.reading.event_feed import EventFeed, LogUnreadable
 
 STREAMS_MAX: Final = 100
@@ -65,12 +65,12 @@ class _ConcurrencyLimit:
     """Limit how many calls of one kind are open."""
 
     def __init__(self, kind: str, limit: int) -> None:
-        self._kind, self._limit, self._open_calls = kind, limit, 0
+        self._call_kind, self._limit, self._open_calls = kind, limit, 0
 
     @contextmanager
-    def slot(self) -> Iterator[None]:
+    def acquire_slot(self) -> Iterator[None]:
         if self._open_calls >= self._limit:
-            raise unavailable(f"{self._limit} {self._kind} are already open")
+            raise unavailable_error(f"{self._limit} {self._call_kind} are already open")
         self._open_calls += 1
         try:
             yield
@@ -92,16 +92,16 @@ class _EventStream(StreamingResponse):
 
     def __init__(self, chunks: AsyncIterator[bytes], slots: _ConcurrencyLimit) -> None:
         super().__init__(chunks, media_type=EVENT_STREAM)
-        self._slots = slots
+        self._concurrency_limit = slots
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        async def send_in_time(message: Message) -> None:
+        async def send_with_timeout(message: Message) -> None:
             async with asyncio.timeout(SEND_WITHIN_S):
                 await send(message)
 
         try:
-            with self._slots.slot(), suppress(TimeoutError):
-                await super().__call__(scope, receive, send_in_time)
+            with self._concurrency_limit.acquire_slot(), suppress(TimeoutError):
+                await super().__call__(scope, receive, send_with_timeout)
         except ApiError as error:  # no slot is free
             await error.reconnect_response()(scope, receive, send)
 
@@ -113,25 +113,25 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
     Instead of a 503, such a request gets a stream that has only a comment and a `retry` field.
     """
     api, request, after_seq = call.api, call.request, parameters.after
-    readers = api.service(EventReaders)
+    readers = api.get_service(EventReaders)
     await require_event(api, "after", after_seq)
     _check_hash(api, "hash", after_seq, parameters.hash)
     if wants_event_stream(request):
-        return _EventStream(_stream(call, await _resumed_position(call, after_seq), parameters), readers.streams)
+        return _EventStream(_stream_events(call, await _resume_position(call, after_seq), parameters), readers.streams)
     if parameters.wait:
-        with readers.long_polls.slot():
-            await _wait(call, after_seq, parameters.wait)
-    events = await _read(call, after_seq, parameters.limit)
+        with readers.long_polls.acquire_slot():
+            await _wait_for_events(call, after_seq, parameters.wait)
+    events = await _read_events(call, after_seq, parameters.limit)
     return json_response({"after": after_seq + len(events), "last": api.history.seq, "events": list(map(Raw, events))})
 
 
-async def _resumed_position(call: Call, after_seq: int) -> int:
+async def _resume_position(call: Call, after_seq: int) -> int:
     header = call.request.headers.get("last-event-id")
     if not header:
         return after_seq
     event_id = _EVENT_ID.fullmatch(header)
     if event_id is None:
-        raise bad_field("Last-Event-ID", "expected the id of an event")
+        raise invalid_field_error("Last-Event-ID", "expected the id of an event")
     seq = int(event_id["seq"])
     await require_event(call.api, "Last-Event-ID", seq)
     _check_hash(call.api, "Last-Event-ID", seq, event_id["hash"])
@@ -141,44 +141,44 @@ async def _resumed_position(call: Call, after_seq: int) -> int:
 def _check_hash(api: ApiContext, field: str, seq: int, expected_hash: str | None) -> None:
     """Raise a 409 if the client received event `seq` from another history."""
     if expected_hash not in (None, api.history.hash_of(seq).hex()):
-        raise other_log(field, f"event {seq} has another hash")
+        raise log_mismatch_error(field, f"event {seq} has another hash")
 
 
-async def _stream(call: Call, after_seq: int, parameters: EventQuery) -> AsyncIterator[bytes]:
+async def _stream_events(call: Call, after_seq: int, parameters: EventQuery) -> AsyncIterator[bytes]:
     """Yield events until the token is revoked or the server cannot continue. A reconnecting client learns why."""
     with suppress(ApiError):
         while not call.api.is_stopping():
-            events = await _read(call, after_seq, parameters.limit)
+            events = await _read_events(call, after_seq, parameters.limit)
             messages = []
             for seq, event in enumerate(events, after_seq + 1):
                 event_id = f"{seq}:{call.api.history.hash_of(seq).hex()}" if parameters.hashed_ids else str(seq)
                 messages.append(b"id: %b\ndata: %b\n\n" % (event_id.encode(), event))
             yield b"".join(messages) or b": keep-alive\n\n"
             after_seq += len(events)
-            await _wait(call, after_seq, KEEP_ALIVE_S)
+            await _wait_for_events(call, after_seq, KEEP_ALIVE_S)
 
 
-async def _wait(call: Call, after_seq: int, seconds: float) -> None:
+async def _wait_for_events(call: Call, after_seq: int, seconds: float) -> None:
     api, deadline_s = call.api, time.monotonic() + seconds
     while api.history.seq <= after_seq and not api.is_stopping() and (left_s := deadline_s - time.monotonic()) > 0:
-        await api.service(EventReaders).feed.wait(after_seq, min(left_s, CHECK_S))
+        await api.get_service(EventReaders).feed.wait(after_seq, min(left_s, CHECK_S))
         _check_access(call)
 
 
-async def _read(call: Call, after_seq: int, limit: int) -> list[bytes]:
+async def _read_events(call: Call, after_seq: int, limit: int) -> list[bytes]:
     try:
         async with asyncio.timeout(READ_WITHIN_S):
-            events = await call.api.service(EventReaders).feed.read(after_seq, limit)
+            events = await call.api.get_service(EventReaders).feed.read(after_seq, limit)
     except TimeoutError:
-        raise unavailable("these events are still being read from the log") from None
+        raise unavailable_error("these events are still being read from the log") from None
     except LogUnreadable:
-        raise unavailable("no log on this machine could be read; check them with `aulario log verify`") from None
+        raise unavailable_error("no log on this machine could be read; check them with `aulario log verify`") from None
     _check_access(call)
     return events
 
 
 def _check_access(call: Call) -> None:
-    call.revalidated()
+    call.without_revoked_principals()
     call.api.require_current_data()
 
 

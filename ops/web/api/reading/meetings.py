@@ -13,10 +13,10 @@ from starlette.responses import Response
 from ops.rooms.services.calendar_sections import TermSections, select_sections
 from ops.rooms.services.timetable import TimetableFilters, timetable_row
 from ops.terminal.time_zone import today
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, bad_field
+from ops.web.api.problems import ApiError, invalid_field_error
 from ops.web.api.reading.common_parameters import (
     LIMIT_DEFAULT,
     AsOf,
@@ -26,15 +26,15 @@ from ops.web.api.reading.common_parameters import (
     Position,
     Term,
     TermState,
-    next_page,
+    next_page_url,
     select_filters,
     select_term,
 )
 from ops.web.forked_workers import ForkedWorkerPool
-from ops.web.rooms.views.feed_cache import MEDIA_TYPE, load_calendar_writer
+from ops.web.rooms.views.feed_cache import MEDIA_TYPE, preload_calendar_library
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, week_of
-from projections.rooms.queries.upcoming import running_day
+from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, weekly_timetable
+from projections.rooms.queries.upcoming import today_if_running
 
 _CACHED_MAX: Final = 8
 
@@ -86,16 +86,16 @@ class _TimetableCache:
 
     def __init__(self, api: ApiContext) -> None:
         self._history = api.history
-        self.meetings = lru_cache(_CACHED_MAX)(self._compute)
+        self.meetings = lru_cache(_CACHED_MAX)(self._compute_meetings)
         self.workers = ForkedWorkerPool()
 
-    def _compute(
+    def _compute_meetings(
         self, term: str, seq: int, filters: TimetableFilters, first: date | None, with_past: bool
     ) -> Sequence[Meeting]:
         history = self._history
-        meetings = week_of(history, term, seq, **filters._asdict(), today=first, with_past=with_past)
+        meetings = weekly_timetable(history, term, seq, **filters._asdict(), today=first, with_past=with_past)
         calendar = history.terms[term].calendar_at(seq)
-        if not with_past or first is None or calendar is None or not calendar.has_past(first):
+        if not with_past or first is None or calendar is None or not calendar.has_past_days(first):
             return meetings
         days = calendar.days(first)  # a released section may have ended before that day
         return [meeting for meeting in meetings if meeting_dates(history, meeting, seq).times.overlaps(days)]
@@ -109,38 +109,38 @@ async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     """
     api = call.api
     if parameters.whole_term and parameters.first:
-        raise bad_field("whole_term", "give either `from` or `whole_term`")
+        raise invalid_field_error("whole_term", "give either `from` or `whole_term`")
     term = await select_term(api, parameters.term, parameters.as_of)
     filters = select_filters(api, term, parameters.room, parameters.building, parameters.program)
     if not term.is_opened:
         return MeetingPage(term.name, term.seq, None, [])
     seq = min(term.seq, api.history.terms[term.name].last_seq or term.seq)
-    first = None if parameters.whole_term else _first_day(parameters.first, term, is_closed=seq < term.seq)
+    first = None if parameters.whole_term else _first_day_to_show(parameters.first, term, is_closed=seq < term.seq)
     with_past = first is None or first < today()
-    meetings = api.service(_TimetableCache).meetings(term.name, seq, filters, first, with_past)
+    meetings = api.get_service(_TimetableCache).meetings(term.name, seq, filters, first, with_past)
     end, next_url = parameters.after + parameters.limit, None
     if end < len(meetings):
         scope = {"whole_term": "true"} if first is None else {"from": first}
-        next_url = next_page(call, term=term.name, as_of=term.seq, after=end, **scope)
-    rows = [_row(api.history, meeting, seq) for meeting in meetings[parameters.after : end]]
+        next_url = next_page_url(call, term=term.name, as_of=term.seq, after=end, **scope)
+    rows = [_meeting_row(api.history, meeting, seq) for meeting in meetings[parameters.after : end]]
     return MeetingPage(term.name, term.seq, next_url, rows)
 
 
-def _first_day(requested_day: date | None, term: TermState, *, is_closed: bool) -> date | None:
+def _first_day_to_show(requested_day: date | None, term: TermState, *, is_closed: bool) -> date | None:
     """Return the day from which a term is described, or None for all of it. Raises a 422."""
     if requested_day is None:
-        return None if is_closed else running_day(term.calendar, today())
+        return None if is_closed else today_if_running(term.calendar, today())
     if term.calendar is None:
-        raise bad_field("from", f"term {term.name} has no dates")
+        raise invalid_field_error("from", f"term {term.name} has no dates")
     if requested_day not in term.calendar:
-        raise bad_field(
+        raise invalid_field_error(
             "from", f"{requested_day} is not within the term, {term.calendar.first} to {term.calendar.last}"
         )
     return requested_day
 
 
-def _row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:
-    cells = timetable_row(history, meeting, texts_of("en"), seq)
+def _meeting_row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:
+    cells = timetable_row(history, meeting, get_translations("en"), seq)
     fields: dict[str, Any] = {name: cells.get(name) for name in MeetingRow.__struct_fields__}
     return MeetingRow(**fields | {"details": dict(requirements_of(history, meeting, seq).details) or None})
 
@@ -153,16 +153,16 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
     if term.calendar is None:
         raise ApiError(409, f"term {term.name} has no dates; set them with `aulario term dates`", field="term")
 
-    def write() -> bytes:
-        from ops.rooms.services.calendar_files import dated_calendar
+    def render_calendar() -> bytes:
+        from ops.rooms.services.calendar_files import render_dated_calendar
 
         sections = TermSections(term.calendar, ())
         if term.is_opened:
             sections = select_sections(api.history, term.name, **filters._asdict())
-        return dated_calendar((sections,))
+        return render_dated_calendar((sections,))
 
-    load_calendar_writer()
-    return Response(await api.service(_TimetableCache).workers.call(write), media_type=MEDIA_TYPE)
+    preload_calendar_library()
+    return Response(await api.get_service(_TimetableCache).workers.call(render_calendar), media_type=MEDIA_TYPE)
 
 
 ENDPOINTS: Final = (

@@ -9,11 +9,11 @@ from typing import Annotated, Final, Literal, cast
 from msgspec import Meta, Struct, field
 
 from es.name_validation import ID_MAX
-from ops.terminal.time_zone import today, utc
+from ops.terminal.time_zone import today, utc_datetime
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import not_found
-from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Details, Limit, NextPage, Position, next_page
+from ops.web.api.problems import not_found_error
+from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Details, Limit, NextPage, Position, next_page_url
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
@@ -69,26 +69,28 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
     search = api.follower.requests.search
     if faculty is not None and faculty not in (*api.history.faculties, *api.config.faculty_names()):
-        raise not_found("faculty", faculty)
+        raise not_found_error("faculty", faculty)
     matches = search(
         faculty_ids=None if faculty is None else [faculty], program=parameters.program,
         term=parameters.term and api.term(parameters.term), results=[parameters.result] if parameters.result else None,
         before=parameters.before, limit=limit + 1, text=parameters.text, today=today(),
     )  # fmt: skip
     if not matches and parameters.program and not search(program=parameters.program, limit=1):
-        raise not_found("program", parameters.program)
-    next_url = next_page(call, before=matches[limit - 1].number) if len(matches) > limit else None
-    return RequestPage(api.history.seq, next_url, [_row(api.history, lifecycle) for lifecycle in matches[:limit]])
+        raise not_found_error("program", parameters.program)
+    next_url = next_page_url(call, before=matches[limit - 1].number) if len(matches) > limit else None
+    return RequestPage(
+        api.history.seq, next_url, [_request_row(api.history, lifecycle) for lifecycle in matches[:limit]]
+    )
 
 
-def _row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
+def _request_row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
     requirements = request.fit or ANY
     return RequestRow(
         request.number, request.transaction_id, request.faculty_id, request.faculty, request.program,
         request.group or None, request.term, cast(Result, request.result),
         rooms=request.rooms if request.result in (HELD, CONFIRMED, CLOSED) else (),
         hours=hour_texts(requirements.hours), weeks=week_texts(requirements.weeks), seats=requirements.seats or None,
-        decided=utc(request.decided.ts_us), first=requirements.first or requirements.since or None,
+        decided=utc_datetime(request.decided.ts_us), first=requirements.first or requirements.since or None,
         until=requirements.last or None, dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None, details=dict(requirements.details) or None,
         name=requirements.name or None, person=person_of_event(history, request.number),

@@ -10,15 +10,15 @@ from typing import Annotated, Final, Literal, cast
 from msgspec import Meta, Struct
 
 from ops.terminal import time_zone
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import bad_field
+from ops.web.api.problems import invalid_field_error
 from ops.web.api.reading.common_parameters import AsOf, TermState, select_filters, select_term
-from ops.web.rooms.views.time_input import times_typed
+from ops.web.rooms.views.time_input import parse_times_input
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.queries.room_search import has_feature, hours_between, room_states
 from projections.rooms.queries.room_status import CLOSED, FREE, RoomState
 
@@ -66,12 +66,12 @@ class _RoomStateCache:
 
     def __init__(self, api: ApiContext) -> None:
         self._history = api.history
-        self._states = lru_cache(_CACHED_MAX)(room_states)
+        self._cached_room_states = lru_cache(_CACHED_MAX)(room_states)
 
-    def of(self, term: TermState, hours: Hours = (), today: date | None = None) -> list[RoomState]:
+    def get_room_states(self, term: TermState, hours: Hours = (), today: date | None = None) -> list[RoomState]:
         if not term.is_opened:
             return [RoomState(room, FREE) for room in term.rooms]
-        return self._states(self._history, term.name, term.seq, hours, today)
+        return self._cached_room_states(self._history, term.name, term.seq, hours, today)
 
 
 async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
@@ -80,7 +80,7 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     building = select_filters(call.api, term, building=parameters.building).building
     rooms = [
         RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
-        for room, state, *_ in _states(call.api, term, parameters)
+        for room, state, *_ in _select_room_states(call.api, term, parameters)
         if building in (None, room.building) and parameters.kind in (None, room.kind)
         and room.seats >= (parameters.seats or 0)
         and (parameters.has is None or has_feature(parameters.has, room.id, room.building, room.labels))
@@ -93,48 +93,50 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
 def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
     """Return the term of the searched date that has the searched building, or else the configured term."""
     if parameters.free_for is None:
-        return api.room_maps.term_for(parameters.free_at or "")
-    for term_name in api.room_maps.terms_on(time_zone.today()):
+        return api.room_maps.term_for_times(parameters.free_at or "")
+    for term_name in api.room_maps.terms_for_date(time_zone.today()):
         term = api.history.terms.get(term_name)
-        buildings = {spelling(room.building) for room in term.catalog.single} if term else set()
-        if parameters.building is None or spelling(parameters.building) in buildings:
+        buildings = {normalize_name(room.building) for room in term.catalog.single_rooms} if term else set()
+        if parameters.building is None or normalize_name(parameters.building) in buildings:
             return term_name
     return api.room_maps.default_term
 
 
-def _states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:
-    states, today = api.service(_RoomStateCache), time_zone.today()
+def _select_room_states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:
+    states, today = api.get_service(_RoomStateCache), time_zone.today()
     if parameters.free_for is None and parameters.free_at is None:
-        return states.of(term, today=today)
-    searches = [] if parameters.free_for is None else list(_from_now(api, term, parameters.free_for))
+        return states.get_room_states(term, today=today)
+    searches = [] if parameters.free_for is None else list(_upcoming_hours_by_term(api, term, parameters.free_for))
     if parameters.free_at is not None:
-        time_input = times_typed(parameters.free_at, term.calendar, texts_of("en"))
+        time_input = parse_times_input(parameters.free_at, term.calendar, get_translations("en"))
         if not time_input.hours:
-            raise bad_field("free_at", time_input.problem or "expected times such as MO 08:00-09:50")
+            raise invalid_field_error("free_at", time_input.problem or "expected times such as MO 08:00-09:50")
         searches.append((term, time_input.times))
     occupied_room_ids = set[str]()
     for searched_term, hours in searches:
         occupied_room_ids.update(
-            state.room.id for state in states.of(searched_term, hours, today) if state.state != FREE
+            state.room.id for state in states.get_room_states(searched_term, hours, today) if state.state != FREE
         )
     # Outside the term's dates there are no times to check, but a closed room is still closed.
     available_rooms = (
-        state.room for state in states.of(term) if state.state != CLOSED and state.room.id not in occupied_room_ids
+        state.room
+        for state in states.get_room_states(term)
+        if state.state != CLOSED and state.room.id not in occupied_room_ids
     )
     return [RoomState(room, FREE) for room in available_rooms]
 
 
-def _from_now(api: ApiContext, term: TermState, minutes: int) -> Iterator[tuple[TermState, Hours]]:
+def _upcoming_hours_by_term(api: ApiContext, term: TermState, minutes: int) -> Iterator[tuple[TermState, Hours]]:
     """Yield the next minutes as hours of `term` and, since they may lie outside its dates, of the other open terms."""
     now = time_zone.now()
-    end_time = time_zone.local(int(now.timestamp() + 60 * minutes) * 1_000_000)
+    end_time = time_zone.local_datetime(int(now.timestamp() + 60 * minutes) * 1_000_000)
     start = now.replace(tzinfo=None)
     # When clocks are set back, the local end can precede the start.
     end = max(end_time.replace(tzinfo=None), start + timedelta(minutes=1))
     terms = [term]
     for other in api.history.terms.values() if term.calendar else ():
         if other.name != term.name and other.closed_seq is None and (calendar := other.calendar_at(term.seq)):
-            terms.append(TermState(other.name, term.seq, True, other.catalog_at(term.seq).offered, calendar))
+            terms.append(TermState(other.name, term.seq, True, other.catalog_at(term.seq).current_rooms, calendar))
     for searched_term in terms:
         yield from ((searched_term, hours) for hours in hours_between(start, end, searched_term.calendar))
 

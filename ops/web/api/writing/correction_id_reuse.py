@@ -33,16 +33,16 @@ class CorrectionCalls:
 
     def __init__(self, api: ApiContext) -> None:
         self._history = api.history
-        self._digests: dict[int, str] = {}
+        self._body_digests_by_seq: dict[int, str] = {}
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
-    def lock(self, correction_id: str) -> asyncio.Lock:
-        """Return the lock to hold from sending to `matches`, so that the call that caused an event claims it first."""
+    def lock_for_id(self, correction_id: str) -> asyncio.Lock:
+        """Return the lock to hold from sending to `is_event_of_call`, so that the call that caused an event claims it first."""
         return self._locks.setdefault(correction_id, asyncio.Lock())
 
-    def matches(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
+    def is_event_of_call(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
         """Return whether event `seq` answers the call that has this digest."""
-        attribution, note = self._history.attribution(seq), self._history.note(seq)
+        attribution, note = self._history.attribution(seq), self._history.event_summary(seq)
         if attribution is not None and attribution.request_digest:
             return attribution.request_digest == digest
         # The event may be older than this process, or come from a command.
@@ -54,6 +54,6 @@ class CorrectionCalls:
             return False
         if any(logged.get(name, 0) > len(items) for name, items in requested.items()):
             return False
-        if len(self._digests) > DIGESTS_MAX:
-            del self._digests[next(iter(self._digests))]
-        return self._digests.setdefault(seq, digest) == digest
+        if len(self._body_digests_by_seq) > DIGESTS_MAX:
+            del self._body_digests_by_seq[next(iter(self._body_digests_by_seq))]
+        return self._body_digests_by_seq.setdefault(seq, digest) == digest

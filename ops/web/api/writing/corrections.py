@@ -22,11 +22,11 @@ from ops.rooms.services.correction_effects import applied_effects
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
 from ops.rooms.services.effect_records import SectionEffect, effect_records
-from ops.rooms.services.server_requests import ignored_day_note
+from ops.rooms.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, bad_field, forbidden
+from ops.web.api.problems import ApiError, forbidden_error, invalid_field_error
 from ops.web.api.writing.correction_id_reuse import CorrectionCalls, request_digest
 from ops.web.api.writing.fields import (
     DateList,
@@ -40,13 +40,13 @@ from ops.web.api.writing.fields import (
     parse_details,
     parse_hours,
     parse_weeks,
-    valid_name,
-    valid_names,
+    validate_name,
+    validate_names,
 )
-from ops.web.api.writing.previews import preview
-from ops.web.api.writing.replies import Receipt, definite, reason_of, receipt_of, wait_until_readable
+from ops.web.api.writing.previews import preview_command
+from ops.web.api.writing.replies import Receipt, plain_reason, require_result, to_api_receipt, wait_until_readable
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
-from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.commands import operator_principal
 from projections.rooms import commands
 from projections.rooms.commands import (
     CONFLICT,
@@ -136,18 +136,20 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
 
     Needs an operator. In a running term, the correction applies from today.
     """
-    api, operator = call.api, operator_of(call.person)
+    api, operator = call.api, operator_principal(call.person)
     if operator is None:
-        raise forbidden(f"the token {call.token.name} does not act for an operator")
-    name = valid_name("id", parameters.id), api.term(body.term), str(operator), valid_name("reason", body.reason)
-    scope = parse_scope(body.first, body.until, body.on, body.whole_term)._replace(hours=_during(body.during))
+        raise forbidden_error(f"the token {call.token.name} does not act for an operator")
+    name = validate_name("id", parameters.id), api.term(body.term), str(operator), validate_name("reason", body.reason)
+    scope = parse_scope(body.first, body.until, body.on, body.whole_term)._replace(
+        hours=_parse_during_field(body.during)
+    )
     try:
-        command = _command(api.history, CorrectPlacements(*name), body, scope)
+        command = _build_correction(api.history, CorrectPlacements(*name), body, scope)
     except InvalidCorrection as error:
         raise scope_error(error, scope, is_one_day=body.on is not None) from None
     problem = None
     try:
-        command = sent_command = _checked(api.history, command, body, scope)
+        command = sent_command = _validate_amendments(api.history, command, body, scope)
     except InvalidCorrection as error:
         problem = scope_error(error, scope, is_one_day=body.on is not None)
         if body.dry_run:
@@ -159,28 +161,32 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     if isinstance(
         decoded_message := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage
     ):
-        raise bad_field("body", f"the servers cannot accept this correction ({decoded_message.as_res().reason})")
+        raise invalid_field_error(
+            "body", f"the servers cannot accept this correction ({decoded_message.as_res().reason})"
+        )
     if body.dry_run:
-        result = await preview(api, command._replace(transaction_id=str(uuid4())))
+        result = await preview_command(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
         return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), None)
-    record = partial(call.record, "corrected a term", term=command.term, id=parameters.id, reason=command.reason)
-    calls = api.service(CorrectionCalls)
-    async with calls.lock(command.transaction_id):
-        answer = await api.commands.settle(operator, request, record, call.person)
+    record = partial(
+        call.record_in_audit_trail, "corrected a term", term=command.term, id=parameters.id, reason=command.reason
+    )
+    calls = api.get_service(CorrectionCalls)
+    async with calls.lock_for_id(command.transaction_id):
+        answer = await api.commands.send_admin_command(operator, request, record, call.person)
         if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
-            raise ApiError(404, reason_of(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
-        reply = definite(answer)
+            raise ApiError(404, plain_reason(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
+        reply = require_result(answer)
         assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
         seq = reply.receipt.seq if reply.receipt else 0
         if problem is not None and not seq:
             raise problem
         await wait_until_readable(api, seq)
-        if seq and not calls.matches(seq, digest, command):
+        if seq and not calls.is_event_of_call(seq, digest, command):
             raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
-    warning = ignored_day_note(request, reply)
-    return CorrectionResult(receipt_of(reply.receipt), _applied_changes(reply.changes), sections, warning)
+    warning = ignored_start_date_warning(request, reply)
+    return CorrectionResult(to_api_receipt(reply.receipt), _applied_changes(reply.changes), sections, warning)
 
 
 def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[AppliedChange]:
@@ -190,37 +196,44 @@ def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[Applie
     ]
 
 
-def _command(
+def _build_correction(
     history: RequestHistory, base: CorrectPlacements, body: Correction, scope: CorrectionScope
 ) -> CorrectPlacements:
     """Return the correction with the changes that `move` adds. Raises InvalidCorrection."""
     if body.move and not body.closes:
-        raise bad_field("move", "move needs closes")
+        raise invalid_field_error("move", "move needs closes")
     if body.during and not all(item.cancel or item.dates or item.restore for item in body.amendments):
-        raise bad_field("amendments", "only amendments with cancel, dates or restore can be combined with during")
+        raise invalid_field_error(
+            "amendments", "only amendments with cancel, dates or restore can be combined with during"
+        )
     builder = CorrectionBuilder(history, base, scope)
     changes: list[Change | PlacementChange] = []
     for change in body.changes:
-        room, destination = builder.named(change.room), change.to and builder.named(change.to)
-        changes.append(
-            PlacementChange(change.faculty_id, normalize_nfc(change.transaction_id), room, destination).simplified()
+        room, destination = (
+            builder.canonical_room_name(change.room),
+            change.to and builder.canonical_room_name(change.to),
         )
-    closing = builder.close(valid_names("closes", body.closes), move=body.move)
-    listed = scope.limit(base, builder.calendar, amends=bool(body.amendments))._replace(
+        changes.append(
+            PlacementChange(
+                change.faculty_id, normalize_nfc(change.transaction_id), room, destination
+            ).as_simple_change()
+        )
+    closing = builder.close(validate_names("closes", body.closes), move=body.move)
+    listed = scope.apply_to_command(base, builder.calendar, amends=bool(body.amendments))._replace(
         closes=closing.closes,
-        reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens,
+        reopens=builder.reopen(validate_names("reopens", body.reopens)).reopens,
         changes=tuple(changes),
-        amendments=tuple(_amendments(body)),
+        amendments=tuple(_parse_amendments(body)),
         allow_unplaced=body.allow_unplaced,
     )
     named_rooms = {change[:3] for change in changes}
     changes += [change for change in closing.changes if change[:3] not in named_rooms]
     if len(changes) > PLACEMENT_CHANGES_MAX:
-        raise bad_field("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
+        raise invalid_field_error("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
     return listed._replace(changes=tuple(changes))
 
 
-def _checked(
+def _validate_amendments(
     history: RequestHistory, command: CorrectPlacements, body: Correction, scope: CorrectionScope
 ) -> CorrectPlacements:
     """Return the correction with its amendments as the editor sends them. Raises InvalidCorrection."""
@@ -232,23 +245,23 @@ def _checked(
                 raise InvalidCorrection("not_cancelled", {"section": amendment.transaction_id})
             amendments.append(amendment)  # the servers refuse it
         elif listed.restore:
-            assert body.on is not None, "`_amendments` requires it"
-            return BookingEditor(booking, command._replace(at=None)).restore(body.on, during=scope.hours)
+            assert body.on is not None, "`_parse_amendments` requires it"
+            return BookingEditor(booking, command._replace(at=None)).restore_meeting(body.on, during=scope.hours)
         else:
-            amendments.append(BookingEditor(booking, command).checked(amendment, scope))
+            amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))
     return command._replace(amendments=tuple(amendments))
 
 
-def _during(times_text: str | list[str] | None) -> Hours:
+def _parse_during_field(times_text: str | list[str] | None) -> Hours:
     if not isinstance(times_text, str):
         return parse_hours("during", times_text) or ()
     try:
         return MeetingTimeParser([times_text]).read(times_text)
     except TimeParseError as error:
-        raise bad_field("during", str(error)) from None
+        raise invalid_field_error("during", str(error)) from None
 
 
-def _amendments(body: Correction) -> Iterator[commands.Amendment]:
+def _parse_amendments(body: Correction) -> Iterator[commands.Amendment]:
     for index, amendment in enumerate(body.amendments):
         field = f"amendments[{index}]"
         command = commands.Amendment(
@@ -262,12 +275,14 @@ def _amendments(body: Correction) -> Iterator[commands.Amendment]:
             dates=None if amendment.dates is None else parse_dates(f"{field}.dates", amendment.dates),
             cancels=amendment.cancel,
             details=None if amendment.details is None else parse_details(f"{field}.details", amendment.details),
-            needs=None if amendment.needs is None else valid_names(f"{field}.needs", amendment.needs),
-            name=amendment.name and valid_name(f"{field}.name", amendment.name),
+            needs=None if amendment.needs is None else validate_names(f"{field}.needs", amendment.needs),
+            name=amendment.name and validate_name(f"{field}.name", amendment.name),
         )
         has_other_changes = body.amendments[1:] or body.changes or body.closes or body.reopens
         if amendment.restore and (body.on is None or command.values or command.cancels or has_other_changes):
-            raise bad_field(f"{field}.restore", "restore needs on, and cannot be combined with other changes")
+            raise invalid_field_error(f"{field}.restore", "restore needs on, and cannot be combined with other changes")
         if not (command.values or command.cancels or amendment.restore):
-            raise bad_field(field, "give a value to change, such as seats, hours, dates or details, or cancel")
+            raise invalid_field_error(
+                field, "give a value to change, such as seats, hours, dates or details, or cancel"
+            )
         yield command

@@ -8,12 +8,12 @@ from typing import Annotated
 from msgspec import Meta
 
 from es.name_validation import ID_MAX, clean_text, find_name_error, normalize_nfc
-from ops.rooms.services.new_requests import valid_details
+from ops.rooms.services.new_requests import validate_details
 from ops.web.api.endpoints import Name
-from ops.web.api.problems import bad_field
+from ops.web.api.problems import invalid_field_error
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, LABELS_ASKED_MAX, MEETINGS_MAX, WEEKS_MAX
-from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import DatedSpan, NamedTexts, parse_dated_span
 from projections.rooms.domain.term_calendar import InvalidDates
 
@@ -37,30 +37,30 @@ DateList = Annotated[
 Details = Annotated[dict[str, str], Meta(max_length=DETAILS_MAX, description="Texts by name, such as `title`.")]
 
 
-def valid_name(field: str, text: str) -> str:
+def validate_name(field: str, text: str) -> str:
     """Return a name in its stored spelling. Raises a 422 for one that the servers would refuse."""
     name = normalize_nfc(text) if field == "id" else clean_text(text)  # different ids must stay different
     if fault := find_name_error(name):
-        raise bad_field(field, fault)
+        raise invalid_field_error(field, fault)
     return name
 
 
-def valid_names(field: str, texts: Sequence[str]) -> tuple[str, ...]:
-    return tuple(valid_name(f"{field}[{index}]", text) for index, text in enumerate(texts))
+def validate_names(field: str, texts: Sequence[str]) -> tuple[str, ...]:
+    return tuple(validate_name(f"{field}[{index}]", text) for index, text in enumerate(texts))
 
 
 def parse_hours(field: str, texts: Sequence[str] | None) -> Hours | None:
     try:
-        return None if texts is None else hours_of(texts)
+        return None if texts is None else parse_meeting_times(texts)
     except ValueError as error:
-        raise bad_field(field, str(error)) from None
+        raise invalid_field_error(field, str(error)) from None
 
 
 def parse_weeks(field: str, texts: Sequence[str] | None) -> Weeks | None:
     try:
-        return None if texts is None else weeks_of(texts)
+        return None if texts is None else parse_week_ranges(texts)
     except ValueError as error:
-        raise bad_field(field, str(error)) from None
+        raise invalid_field_error(field, str(error)) from None
 
 
 def parse_dates(field: str, texts: Sequence[str]) -> tuple[DatedSpan, ...]:
@@ -69,14 +69,14 @@ def parse_dates(field: str, texts: Sequence[str]) -> tuple[DatedSpan, ...]:
         try:
             dates.append(parse_dated_span(text))
         except InvalidDates as error:
-            raise bad_field(field, str(error)) from None
+            raise invalid_field_error(field, str(error)) from None
         except ValueError:
-            raise bad_field(field, f"{text} must end after it starts, and by 24:00") from None
+            raise invalid_field_error(field, f"{text} must end after it starts, and by 24:00") from None
     return tuple(sorted(set(dates)))
 
 
 def parse_details(field: str, details: Mapping[str, str]) -> NamedTexts:
     try:
-        return valid_details(details.items())
+        return validate_details(details.items())
     except ValueError as error:
-        raise bad_field(field, str(error)) from None
+        raise invalid_field_error(field, str(error)) from None

@@ -8,10 +8,10 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, forbidden, unavailable
+from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
 from ops.web.rooms.actions.import_undo import may_undo_import, preview_undo, send_undo
 from projections.rooms.commands import TERM_CLOSED
 from projections.rooms.queries.import_changes import Obstacle, UndoAction, import_changes
@@ -47,17 +47,19 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     except UndoRefused as refusal:
         if refusal.conflict is not None:
             raise ApiError(409, str(refusal), code=TERM_CLOSED) from None
-        raise ApiError(404, f"{refusal}. {texts_of('en')('import_undo.older')}", field="id") from None
+        raise ApiError(404, f"{refusal}. {get_translations('en')('import_undo.older')}", field="id") from None
     if not may_undo_import(call.person, imported):
-        raise forbidden(f"the token {call.token.name} does not act for every faculty of this import")
+        raise forbidden_error(f"the token {call.token.name} does not act for every faculty of this import")
     if (plan := await preview_undo(api.config, api.history, imported, call.person)) is None:
-        raise unavailable("no log on this machine can be read")
-    record = partial(call.record, "undid an import", term=imported.term, id=import_id)
+        raise unavailable_error("no log on this machine can be read")
+    record = partial(call.record_in_audit_trail, "undid an import", term=imported.term, id=import_id)
     outcome = (
-        plan.outcome() if parameters.dry_run else await send_undo(api.commands, plan, import_id, record, call.person)
+        plan.all_changes()
+        if parameters.dry_run
+        else await send_undo(api.commands, plan, import_id, record, call.person)
     )
     if outcome is None:
-        raise unavailable("the undo is incomplete, because the servers did not answer; repeat the call")
+        raise unavailable_error("the undo is incomplete, because the servers did not answer; repeat the call")
     changes = [
         UndoneChange(item.faculty_id, item.transaction_id, item.name, item.action, item.obstacle) for item in outcome
     ]

@@ -8,16 +8,16 @@ from nodes.rooms.wire.schema import Res
 from ops.rooms.services.correction_effects import BookingCommand, DryRun
 from ops.terminal.time_zone import today
 from ops.web.api.handler_context import ApiContext
-from ops.web.api.problems import unavailable
-from ops.web.api.writing.replies import refusal
+from ops.web.api.problems import unavailable_error
+from ops.web.api.writing.replies import refusal_error
 from ops.web.rooms.actions.dry_runs import dry_run_in_child
 
 
-async def preview(api: ApiContext, command: BookingCommand) -> DryRun:
+async def preview_command(api: ApiContext, command: BookingCommand) -> DryRun:
     """Return the result that a command would have. Raises the ApiError with which it would be refused."""
     result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.head, today())
     if result is None:
-        raise unavailable("no log on this machine can be read")
+        raise unavailable_error("no log on this machine can be read")
     if (answer := result.refusal) is not None:
-        raise refusal(Res(answer.transaction_id, answer.status, answer.code, answer.reason))
+        raise refusal_error(Res(answer.transaction_id, answer.status, answer.code, answer.reason))
     return result

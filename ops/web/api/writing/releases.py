@@ -13,21 +13,21 @@ from es.name_validation import normalize_nfc
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.booking_editor import needs_calendar, release_command
+from ops.rooms.services.booking_editor import build_release_command, release_needs_calendar
 from ops.rooms.services.correction_effects import applied_effects
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.effect_records import SectionEffect, effect_records
-from ops.rooms.services.server_requests import ignored_day_note, request_of
+from ops.rooms.services.server_requests import command_to_request, ignored_start_date_warning
 from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, bad_field
-from ops.web.api.writing.fields import valid_name
-from ops.web.api.writing.previews import preview
-from ops.web.api.writing.replies import Receipt, definite, reason_of, receipt_of, wait_until_readable
-from ops.web.api.writing.requests import RequestPath, RequestResult, path_faculty
+from ops.web.api.problems import ApiError, invalid_field_error
+from ops.web.api.writing.fields import validate_name
+from ops.web.api.writing.previews import preview_command
+from ops.web.api.writing.replies import Receipt, plain_reason, require_result, to_api_receipt, wait_until_readable
+from ops.web.api.writing.requests import RequestPath, RequestResult, faculty_id_from_path
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
-from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.commands import operator_principal
 from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
 from projections.rooms.domain.effects import Booking
 from projections.rooms.history import store
@@ -55,70 +55,74 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
 
     Needs an operator or `faculty:F`. In a running term, meetings before today keep their rooms.
     """
-    api, faculty_id, transaction_id = call.api, path_faculty(call.api, parameters), normalize_nfc(parameters.id)
+    api, faculty_id, transaction_id = call.api, faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
     principal = _authorize_release(call, faculty_id, parameters.reason)
-    reason = "" if parameters.reason is None else valid_name("reason", parameters.reason)
+    reason = "" if parameters.reason is None else validate_name("reason", parameters.reason)
     scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
     term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
-    if booking is None and needs_calendar(scope):
+    if booking is None and release_needs_calendar(scope):
         if not _is_released(api.history, faculty_id, transaction_id):
             raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
         scope = CorrectionScope()  # the servers repeat the reply to the first release
     base = CorrectPlacements(str(uuid4()), term, str(principal), reason)
     try:
-        command = release_command(base, (faculty_id, transaction_id), booking, scope)
+        command = build_release_command(base, (faculty_id, transaction_id), booking, scope)
     except InvalidCorrection as error:
         if error.code != "no_meeting" or booking is None or not _had_meetings(api.history, booking, scope):
             raise scope_error(error, scope, is_one_day=parameters.on is not None) from None
-        return _cancellation(booking, None, None, [])  # a retry: the meetings have been cancelled already
+        return _cancellation_result(booking, None, None, [])  # a retry: the meetings have been cancelled already
     if parameters.dry_run:
-        effects, receipt, note = (await preview(api, command)).effects, None, None
+        effects, receipt, note = (await preview_command(api, command)).effects, None, None
     else:
-        record = partial(call.record, "released rooms", transaction=transaction_id, reason=reason)
-        reply = definite(await api.commands.settle(principal, request := request_of(command), record, call.person))
+        record = partial(call.record_in_audit_trail, "released rooms", transaction=transaction_id, reason=reason)
+        reply = require_result(
+            await api.commands.send_admin_command(
+                principal, request := command_to_request(command), record, call.person
+            )
+        )
         assert isinstance(reply, Res | TermChangeReply), "only a CIE is answered with CER"
-        receipt, note = receipt_of(reply.receipt), ignored_day_note(request, reply)
+        receipt, note = to_api_receipt(reply.receipt), ignored_start_date_warning(request, reply)
         await wait_until_readable(api, receipt.seq if receipt else 0)
         effects = applied_effects(api.history, command, receipt.seq if receipt else 0, today())
-        note = note or (reason_of(reply) if isinstance(reply, Res) else None)
+        note = note or (plain_reason(reply) if isinstance(reply, Res) else None)
     sections = effect_records(effects)
     if isinstance(command, Release):
         return ReleaseResult(transaction_id, "CANCELED", RELEASED, note, [], receipt, None, sections=sections)
     assert booking is not None, "meetings are cancelled only in a known booking"
-    return _cancellation(booking, note, receipt, sections)
+    return _cancellation_result(booking, note, receipt, sections)
 
 
 def _authorize_release(call: Call, faculty_id: int, reason: str | None) -> Principal:
     """Return the faculty if the token acts for it, or else the token's operator. Raises a 403 or 422."""
     faculty = principals.faculty(faculty_id)
-    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
-    call.require(principal)
+    principal = faculty if call.person.may_act_as(faculty) else operator_principal(call.person) or faculty
+    call.require_principal(principal)
     if reason is None and principal != faculty:
-        raise bad_field("reason", "an operator must give a reason")
+        raise invalid_field_error("reason", "an operator must give a reason")
     return principal
 
 
-def _cancellation(
+def _cancellation_result(
     booking: Booking, note: str | None, receipt: Receipt | None, sections: list[SectionEffect]
 ) -> ReleaseResult:
     rooms = [booking.catalog.ids[placement.room] for placement in booking.placements]
     return ReleaseResult(booking.transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)
 
 
-def _rows(history: RequestHistory, faculty_id: int, transaction_id: str) -> list[int]:
-    return [row for row in history.rows_with(transaction_id) if history.asker_of(row).faculty_id == faculty_id]
+def _transaction_rows(history: RequestHistory, faculty_id: int, transaction_id: str) -> list[int]:
+    return [row for row in history.rows_with_id(transaction_id) if history.requester_of(row).faculty_id == faculty_id]
 
 
 def _is_released(history: RequestHistory, faculty_id: int, transaction_id: str) -> bool:
-    rows = _rows(history, faculty_id, transaction_id)
+    rows = _transaction_rows(history, faculty_id, transaction_id)
     return any(store.RESULTS[history.result[row]] == store.RELEASED for row in rows)
 
 
 def _had_meetings(history: RequestHistory, booking: Booking, scope: CorrectionScope) -> bool:
     """Return whether any earlier version of a booking met within `scope`."""
-    times = scope.resolve(booking.calendar).times
+    times = scope.resolve_times(booking.calendar).times
     return any(
         booking_at(history, row, version.seq).meetings.overlaps(times)
-        for row in _rows(history, booking.faculty_id, booking.transaction_id)
+        for row in _transaction_rows(history, booking.faculty_id, booking.transaction_id)
         for version in history.versions.get(row, ())
     )

@@ -10,7 +10,7 @@ from msgspec import Meta
 from nodes.rooms.wire import messages
 from nodes.rooms.wire.messages import FAILED, NOT_RETRIED, UNKNOWN, Res
 from ops.web.api.handler_context import ApiContext
-from ops.web.api.problems import ApiError, unavailable
+from ops.web.api.problems import ApiError, unavailable_error
 from projections.rooms.commands import BAD_FIELD, FORBIDDEN, INVALID, UNAVAILABLE, UNKNOWN_TERM, UNKNOWN_TRANSACTION
 
 _STATUSES: Final[dict[str | None, int]] = {
@@ -30,37 +30,37 @@ class Receipt(msgspec.Struct):
     copies: Annotated[int, Meta(description="The number of servers that have the event on disk.")]
 
 
-def receipt_of(receipt: messages.Receipt | None) -> Receipt | None:
+def to_api_receipt(receipt: messages.Receipt | None) -> Receipt | None:
     return None if receipt is None else Receipt(*receipt)
 
 
-def reason_of(response: Res) -> str | None:
+def plain_reason(response: Res) -> str | None:
     """Return a reply's reason as a plain string. A `DetailedReason` cannot be encoded as JSON."""
     return None if response.reason is None else str(response.reason)
 
 
-def refusal(response: Res) -> ApiError:
+def refusal_error(response: Res) -> ApiError:
     """Return the problem for a reply that is not a result."""
     if response.status == UNKNOWN or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED):
-        return unavailable(response.reason or "the outcome is not known yet")
-    return ApiError(_STATUSES.get(response.code, 409), reason_of(response) or response.status, code=response.code)
+        return unavailable_error(response.reason or "the outcome is not known yet")
+    return ApiError(_STATUSES.get(response.code, 409), plain_reason(response) or response.status, code=response.code)
 
 
-def definite(reply: Reply | None) -> Reply:
+def require_result(reply: Reply | None) -> Reply:
     """Return a reply of `CommandSender`. Raises ApiError if there is none yet, or if it is a refusal."""
     if reply is None:
-        raise unavailable("the outcome is not known yet")
+        raise unavailable_error("the outcome is not known yet")
     if isinstance(reply, Res) and reply.status in (INVALID, UNAVAILABLE, UNKNOWN):
-        raise refusal(reply)
+        raise refusal_error(reply)
     return reply
 
 
 async def wait_until_readable(api: ApiContext, seq: int) -> None:
     """Wait until the reading routes reflect an event. Raises a 503 if that takes too long."""
-    await api.follower.reads(seq)
+    await api.follower.wait_for_seq(seq)
     if api.history.seq < seq:
-        raise not_readable()
+        raise not_yet_readable_error()
 
 
-def not_readable() -> ApiError:
-    return unavailable("the web server has not read the result from the log yet")
+def not_yet_readable_error() -> ApiError:
+    return unavailable_error("the web server has not read the result from the log yet")

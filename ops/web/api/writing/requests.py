@@ -13,17 +13,17 @@ from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.services.bulk_submit import rooms_now
-from ops.rooms.services.new_requests import booked_times, with_days
-from ops.rooms.services.server_requests import hold_request, known_program_id
-from ops.rooms.services.submit import ignored_note
-from ops.rooms.services.term_dates import calendar_of
-from ops.terminal.time_zone import utc
-from ops.text.effects import summary_of
-from ops.text.translations import texts_of
+from ops.rooms.services.bulk_submit import current_rooms
+from ops.rooms.services.new_requests import apply_date_range, booked_times
+from ops.rooms.services.server_requests import build_hold_request, known_program_id
+from ops.rooms.services.submit import ignored_requirements_warning
+from ops.rooms.services.term_dates import find_term_calendar
+from ops.terminal.time_zone import utc_datetime
+from ops.text.effects import summarize_meetings
+from ops.text.translations import get_translations
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, bad_field, not_found
+from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
 from ops.web.api.writing.fields import (
     DateList,
     Details,
@@ -36,11 +36,18 @@ from ops.web.api.writing.fields import (
     parse_details,
     parse_hours,
     parse_weeks,
-    valid_name,
-    valid_names,
+    validate_name,
+    validate_names,
 )
-from ops.web.api.writing.replies import Receipt, definite, not_readable, reason_of, receipt_of, wait_until_readable
-from ops.web.rooms.actions.commands import wait_for_number
+from ops.web.api.writing.replies import (
+    Receipt,
+    not_yet_readable_error,
+    plain_reason,
+    require_result,
+    to_api_receipt,
+    wait_until_readable,
+)
+from ops.web.rooms.actions.commands import wait_for_request_number
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
@@ -103,25 +110,25 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
 
     Needs `program:F/*` or, with `hold`, `faculty:F`. A denial is a result, not an error.
     """
-    api, faculty_id = call.api, path_faculty(call.api, parameters)
-    call.require(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
-    transaction_id = valid_name("id", parameters.id)
+    api, faculty_id = call.api, faculty_id_from_path(call.api, parameters)
+    call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
+    transaction_id = validate_name("id", parameters.id)
     if not body.classrooms and not body.labs:
-        raise bad_field("classrooms", "request at least one classroom or lab")
-    program, term = valid_name("program", body.program), api.term(body.term)
+        raise invalid_field_error("classrooms", "request at least one classroom or lab")
+    program, term = validate_name("program", body.program), api.term(body.term)
     request = ProgramRequest(
         program, body.classrooms, body.labs, term, transaction_id,
-        partial=body.partial, fit=_requirements(body, _calendar(api, term)),
+        partial=body.partial, fit=_parse_requirements(body, _term_calendar(api, term)),
     )  # fmt: skip
     if body.hold:
-        return await _hold(call, faculty_id, request)
+        return await _hold_rooms(call, faculty_id, request)
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
-    record = partial(call.record, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
-    response = definite(await api.commands.ask(faculty_id, request, record, call.person))
+    record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
+    response = require_result(await api.commands.send_room_request(faculty_id, request, record, call.person))
     if response.status == ACCEPTED:
-        response = response._replace(reason=ignored_note(request, response))
-    return await _result(api, faculty_id, response)
+        response = response._replace(reason=ignored_requirements_warning(request, response))
+    return await _build_request_result(api, faculty_id, response)
 
 
 async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> RequestResult:
@@ -129,59 +136,59 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
 
     Needs `faculty:F`. The first answer counts; later ones return its result.
     """
-    faculty_id, transaction_id = path_faculty(call.api, parameters), normalize_nfc(parameters.id)
-    call.require(principals.faculty(faculty_id))
-    record = partial(call.record, "answered a proposal", transaction=transaction_id, accept=body.accept)
-    response = definite(
+    faculty_id, transaction_id = faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
+    call.require_principal(principals.faculty(faculty_id))
+    record = partial(call.record_in_audit_trail, "answered a proposal", transaction=transaction_id, accept=body.accept)
+    response = require_result(
         await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record, call.person)
     )
     assert isinstance(response, Res), "an answer ends a proposal"
-    return await _result(call.api, faculty_id, response)
+    return await _build_request_result(call.api, faculty_id, response)
 
 
-def path_faculty(api: ApiContext, parameters: RequestPath) -> int:
+def faculty_id_from_path(api: ApiContext, parameters: RequestPath) -> int:
     if parameters.f not in api.config.faculty_names():
-        raise not_found("faculty", parameters.f)
+        raise not_found_error("faculty", parameters.f)
     return parameters.f
 
 
-def _calendar(api: ApiContext, term: str) -> TermCalendar | None:
-    return calendar_of(api.history, term, configured_calendars(api.config))
+def _term_calendar(api: ApiContext, term: str) -> TermCalendar | None:
+    return find_term_calendar(api.history, term, configured_calendars(api.config))
 
 
-def _requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
+def _parse_requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
     if body.weeks and not body.hours:
-        raise bad_field("weeks", "weeks need hours")
+        raise invalid_field_error("weeks", "weeks need hours")
     requirements = Requirements(
         seats=body.seats,
-        needs=valid_names("needs", body.needs),
-        wishes=valid_names("wishes", body.wishes),
+        needs=validate_names("needs", body.needs),
+        wishes=validate_names("wishes", body.wishes),
         hours=parse_hours("hours", body.hours) or (),
-        group=valid_name("group", body.group) if body.group else "",
+        group=validate_name("group", body.group) if body.group else "",
         weeks=parse_weeks("weeks", body.weeks) or 0,
         dates=parse_dates("dates", body.dates or ()),
         details=parse_details("details", body.details),
     )
-    return _with_days(requirements, body, calendar)
+    return _apply_date_fields(requirements, body, calendar)
 
 
-def _with_days(requirements: Requirements, body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
+def _apply_date_fields(requirements: Requirements, body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
     if body.on and (body.first or body.until):
-        raise bad_field("on", "cannot be combined with from or until")
+        raise invalid_field_error("on", "cannot be combined with from or until")
     if body.whole_term and (body.first or body.on):
-        raise bad_field("whole_term", "cannot be combined with from or on")
+        raise invalid_field_error("whole_term", "cannot be combined with from or on")
     first, last = body.first or body.on, body.until or body.on
     try:
-        return with_days(requirements, calendar, first, last, whole_term=body.whole_term)
+        return apply_date_range(requirements, calendar, first, last, whole_term=body.whole_term)
     except InvalidDates as error:
         is_last_wrong = not first or bool(last and calendar and first in calendar and last not in calendar)
         field = "dates" if body.dates else "on" if body.on else "until" if is_last_wrong else "from"
-        raise bad_field(field, str(error)) from None
+        raise invalid_field_error(field, str(error)) from None
 
 
-def _with_dates(result: RequestResult, times: DatedTimes | None) -> RequestResult:
+def _add_dates_to_result(result: RequestResult, times: DatedTimes | None) -> RequestResult:
     if times is not None:
-        result.dates = summary_of(times, texts_of("en"))
+        result.dates = summarize_meetings(times, get_translations("en"))
         result.meetings = [dated_span_text((str(day), start, end)) for day, start, end in times.occurrences()]
     return result
 
@@ -190,37 +197,39 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
     """Return whether rooms are held for a person's answer, rather than briefly for the faculty's."""
     history = api.history
     return api.config.timing.ack_timeout_ms != HOLD_MS_MAX and any(
-        history.asker_of(row).faculty_id == faculty_id and store.RESULTS[history.result[row]] == store.HELD
-        and history.wish_of(row).hold_ms == HOLD_MS_MAX
-        for row in history.rows_with(transaction_id)
+        history.requester_of(row).faculty_id == faculty_id and store.RESULTS[history.result[row]] == store.HELD
+        and history.parameters_of(row).hold_ms == HOLD_MS_MAX
+        for row in history.rows_with_id(transaction_id)
     )  # fmt: skip
 
 
-async def _hold(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
+async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
     api = call.api
     if (program_id := known_program_id(api.history, faculty_id, request.program)) is None:
         detail = f"{request.program} has never asked for rooms; send its first request without hold"
         raise ApiError(409, detail, field="hold")
-    reserve = hold_request(api.config, faculty_id, program_id, request)
-    record = partial(call.record, "had rooms held", faculty=faculty_id, transaction=reserve.transaction_id)
+    reserve = build_hold_request(api.config, faculty_id, program_id, request)
+    record = partial(
+        call.record_in_audit_trail, "had rooms held", faculty=faculty_id, transaction=reserve.transaction_id
+    )
     reply = await api.commands.decide(faculty_id, reserve, record, call.person)
     if not isinstance(reply, Proposal):
-        return await _result(api, faculty_id, definite(reply))
-    if await wait_for_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
-        raise not_readable()
-    rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc(reply.deadline_us)
+        return await _build_request_result(api, faculty_id, require_result(reply))
+    if await wait_for_request_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
+        raise not_yet_readable_error()
+    rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc_datetime(reply.deadline_us)
     result = RequestResult(
-        reply.transaction_id, "HELD", code=None, reason=ignored_note(request, reply), rooms=rooms, receipt=None,
+        reply.transaction_id, "HELD", code=None, reason=ignored_requirements_warning(request, reply), rooms=rooms, receipt=None,
         until=deadline,
     )  # fmt: skip
-    return _with_dates(result, booked_times(reply.fit, _calendar(api, reserve.term)))
+    return _add_dates_to_result(result, booked_times(reply.fit, _term_calendar(api, reserve.term)))
 
 
-async def _result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
+async def _build_request_result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
     await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
     lifecycles = [
         lifecycle
-        for lifecycle in api.follower.requests.with_id(response.transaction_id)
+        for lifecycle in api.follower.requests.find_by_id(response.transaction_id)
         if lifecycle.faculty_id == faculty_id
     ]
     if response.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
@@ -229,9 +238,9 @@ async def _result(api: ApiContext, faculty_id: int, response: Res) -> RequestRes
             response.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
         )
     result = RequestResult(
-        response.transaction_id, cast(_Status, response.status), code=response.code, reason=reason_of(response),
-        rooms=list(rooms_now(response)), receipt=receipt_of(response.receipt), until=None,
+        response.transaction_id, cast(_Status, response.status), code=response.code, reason=plain_reason(response),
+        rooms=list(current_rooms(response)), receipt=to_api_receipt(response.receipt), until=None,
     )  # fmt: skip
     if response.status != ACCEPTED or not lifecycles:
         return result
-    return _with_dates(result, booked_times(lifecycles[-1].fit, _calendar(api, lifecycles[-1].term)))
+    return _add_dates_to_result(result, booked_times(lifecycles[-1].fit, _term_calendar(api, lifecycles[-1].term)))

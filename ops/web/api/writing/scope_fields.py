@@ -8,8 +8,8 @@ from typing import Annotated
 from msgspec import Meta
 
 from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
-from ops.text.translations import texts_of
-from ops.web.api.problems import ApiError, bad_field
+from ops.text.translations import get_translations
+from ops.web.api.problems import ApiError, invalid_field_error
 
 FirstDay = Annotated[date | None, Meta(description="The first date. In a running term, the default is today.")]
 LastDay = Annotated[date | None, Meta(description="The last date.")]
@@ -20,9 +20,9 @@ WholeTerm = Annotated[bool, Meta(description="Apply to past meetings too.")]
 def parse_scope(first: date | None, last: date | None, day: date | None, is_whole_term: bool) -> CorrectionScope:
     """Raises a 422 if the fields conflict."""
     if day and (first or last):
-        raise bad_field("on", "on cannot be combined with from or until")
+        raise invalid_field_error("on", "on cannot be combined with from or until")
     if is_whole_term and (day or first):
-        raise bad_field("whole_term", "whole_term cannot be combined with from or on")
+        raise invalid_field_error("whole_term", "whole_term cannot be combined with from or on")
     default = WHOLE_TERM if is_whole_term else CorrectionScope.from_now()
     return default._replace(first=day or first, last=day or last)
 
@@ -31,4 +31,4 @@ def scope_error(error: InvalidCorrection, scope: CorrectionScope, *, is_one_day:
     """Return the 422 for invalid dates, naming the field that holds them."""
     is_last = scope.first is None or error.values.get("day") == scope.last != scope.first
     field = "on" if is_one_day else "until" if scope.last and is_last else "from"
-    return bad_field(field, error.text(texts_of("en")))
+    return invalid_field_error(field, error.text(get_translations("en")))

@@ -15,11 +15,11 @@ from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.rooms import principals
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, forbidden, unavailable
+from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
 from ops.web.api.writing.section_import_job import SectionImport
 from ops.web.api.writing.section_list_parser import SectionList, cell_text
 from ops.web.api.writing.section_results import ImportResult
-from ops.web.rooms.actions.imports import own_faculties
+from ops.web.rooms.actions.imports import requestable_faculties
 from projections.rooms.commands import TERM_CLOSED
 
 WAIT_S: Final = 19.0
@@ -48,12 +48,12 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     import continues; send the same list again for its result.
     """
     api, resolver = call.api, FacultyResolver(call.api.config.faculty_names())
-    if not own_faculties(api.config, call.person):
-        raise forbidden(f"the token {call.token.name} does not act for the programs of any faculty (program:F/*)")
-    numbers = (resolver.number(cell_text(faculty)) for faculty in {row.faculty for row in body.sections})
+    if not requestable_faculties(api.config, call.person):
+        raise forbidden_error(f"the token {call.token.name} does not act for the programs of any faculty (program:F/*)")
+    numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in body.sections})
     faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
     for faculty_id in sorted(faculty_ids):
-        call.require(principals.program(faculty_id))
+        call.require_principal(principals.program(faculty_id))
     term = api.term(parameters.term)
     if term in api.history.terms and api.history.terms[term].closed_seq is not None:
         raise ApiError(409, f"the term {term} is closed", code=TERM_CLOSED, field="term")
@@ -69,7 +69,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         releases_missing=parameters.release_missing,
         list_name=parameters.list_name or "",
     )
-    return await api.service(RunningImports).result(key, job)
+    return await api.get_service(RunningImports).start_and_wait(key, job)
 
 
 class RunningImports:
@@ -79,26 +79,26 @@ class RunningImports:
         self._imports: dict[bytes, tuple[SectionImport, asyncio.Task[ImportResult | ApiError]]] = {}
         self._term_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
 
-    async def result(self, key: bytes, job: SectionImport) -> ImportResult:
+    async def start_and_wait(self, key: bytes, job: SectionImport) -> ImportResult:
         """Start an import unless one with this key exists, and wait for it. Raises ApiError."""
-        task = self._imports[key][1] if key in self._imports else self._start(key, job)
+        task = self._imports[key][1] if key in self._imports else self._start_import(key, job)
         await asyncio.wait([task], timeout=WAIT_S)
         if not task.done():
-            raise unavailable("the import is still running")
-        self._forget(key, task)
+            raise unavailable_error("the import is still running")
+        self._forget_import(key, task)
         if isinstance(result := task.result(), ApiError):
             raise result
         return result
 
-    def _start(self, key: bytes, job: SectionImport) -> asyncio.Task[ImportResult | ApiError]:
+    def _start_import(self, key: bytes, job: SectionImport) -> asyncio.Task[ImportResult | ApiError]:
         if sum(not task.done() for _, task in self._imports.values()) >= IMPORTS_MAX:
-            raise unavailable(f"{IMPORTS_MAX} other imports are running")
-        task = asyncio.create_task(self._run(job))
+            raise unavailable_error(f"{IMPORTS_MAX} other imports are running")
+        task = asyncio.create_task(self._run_import(job))
         task.add_done_callback(lambda _: self._expire_later(key, weakref.ref(task)))
         self._imports[key] = job, task
         return task
 
-    async def _run(self, job: SectionImport) -> ImportResult | ApiError:
+    async def _run_import(self, job: SectionImport) -> ImportResult | ApiError:
         try:
             if job.is_preview:
                 return await job.run()
@@ -123,8 +123,8 @@ class RunningImports:
 
     def _expire_later(self, key: bytes, task: weakref.ref[asyncio.Task[ImportResult | ApiError]]) -> None:
         """The reference is weak, so that a result that has been fetched does not stay in memory."""
-        asyncio.get_running_loop().call_later(RESULT_KEPT_S, lambda: self._forget(key, task()))
+        asyncio.get_running_loop().call_later(RESULT_KEPT_S, lambda: self._forget_import(key, task()))
 
-    def _forget(self, key: bytes, task: object) -> None:
+    def _forget_import(self, key: bytes, task: object) -> None:
         if key in self._imports and self._imports[key][1] is task:
             del self._imports[key]

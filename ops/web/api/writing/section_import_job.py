@@ -16,15 +16,15 @@ from ops.rooms.services.term_for_import import stored_receipts, term_details
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.import_plans import unrelated_list_warning
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, forbidden, unauthorized, unavailable
-from ops.web.api.writing.replies import refusal, wait_until_readable
-from ops.web.api.writing.section_list_parser import Section, parse_list
-from ops.web.api.writing.section_results import ImportResult, import_result
-from ops.web.rooms.actions.commands import operator_of, sender_for
+from ops.web.api.problems import ApiError, forbidden_error, unauthorized_error, unavailable_error
+from ops.web.api.writing.replies import refusal_error, wait_until_readable
+from ops.web.api.writing.section_list_parser import Section, parse_section_list
+from ops.web.api.writing.section_results import ImportResult, build_import_result
+from ops.web.rooms.actions.commands import operator_principal, sender_for_user
 from ops.web.rooms.actions.import_sender import ImportSender
-from ops.web.rooms.actions.imports import ImportJob, changeable_faculties, may_replace
+from ops.web.rooms.actions.imports import ImportJob, changeable_faculties, may_change_existing_requests
 from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.planning.import_options import ListContext
@@ -48,53 +48,53 @@ class SectionImport(NamedTuple):
         """Return every row's final result. Raises ApiError; after a 503, running it again continues the import."""
         api, person = self.call.api, self.call.person
         faculties, details = api.config.faculty_names(), term_details(api.history, api.config, self.term)
-        parsed_list = await run_in_threadpool(parse_list, self.rows, self.term, faculties, details)
+        parsed_list = await run_in_threadpool(parse_section_list, self.rows, self.term, faculties, details)
         options = ImportOptions(
-            again=True, replaces=not self.keeps, by_faculty=operator_of(person) is None, list_name=self.list_name,
+            again=True, replaces=not self.keeps, by_faculty=operator_principal(person) is None, list_name=self.list_name,
             releases_missing=self.releases_missing,
         )  # fmt: skip
         job = ImportJob("", self.term, parsed_list.parsed_file, options, whole_term=self.whole_term)
         job.context = ListContext(faculty_ids=changeable_faculties(api.config, person))
-        preview, receipts = await self._plan(job), {}
-        if (limit := job.exceeded) is not None:
+        preview, receipts = await self._plan_import(job), {}
+        if (limit := job.exceeded_limit) is not None:
             detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
             raise ApiError(409, detail, code=LIMIT_REACHED, field=f"sections[{limit.line - 1}]")
         if not self.is_preview:
-            receipts = stored_receipts(api.history, (await self._send(job)).preview)
+            receipts = stored_receipts(api.history, (await self._send_planned_requests(job)).preview)
         import_id = job.submission.import_id or None if job.submission else None
         return await run_in_threadpool(
-            lambda: import_result(
-                self.rows, parsed_list, ImportReport(job.parsed_file, preview, texts_of("en"), job.submission), preview,
-                receipts, import_id, unrelated_list_warning(preview, self.term, texts_of("en")) or None,
+            lambda: build_import_result(
+                self.rows, parsed_list, ImportReport(job.parsed_file, preview, get_translations("en"), job.submission), preview,
+                receipts, import_id, unrelated_list_warning(preview, self.term, get_translations("en")) or None,
             )
         )  # fmt: skip
 
-    async def _plan(self, job: ImportJob) -> ListPreview:
-        await job.refresh(self.call.api.config, self.call.api.history)
+    async def _plan_import(self, job: ImportJob) -> ListPreview:
+        await job.refresh_preview(self.call.api.config, self.call.api.history)
         if job.preview is None or job.planning is not None:
-            raise unavailable("the web server could not plan the list")
+            raise unavailable_error("the web server could not plan the list")
         self._require_permission(job.preview)
         return job.preview
 
     def _require_permission(self, preview: ListPreview) -> bool:
         """Return True if the caller may send what a preview shows. Otherwise raise ApiError."""
-        call = self.call.revalidated()  # the import may have waited for its turn
+        call = self.call.without_revoked_principals()  # the import may have waited for its turn
         if self.is_preview:
             return True
-        for faculty_id in {row.wish.faculty_id for row in preview.pending}:
-            call.require(principals.program(faculty_id))
-        if not may_replace(call.person, preview):
+        for faculty_id in {row.wish.faculty_id for row in preview.rows_to_send}:
+            call.require_principal(principals.program(faculty_id))
+        if not may_change_existing_requests(call.person, preview):
             action = "releasing missing sections"
-            if preview.changed:
-                action = f"sections[{preview.changed[0].wish.line - 1}] has changed, and amending its request"
-            raise forbidden(f"{action} needs a token that also acts for an operator or the faculty")
+            if preview.changed_rows:
+                action = f"sections[{preview.changed_rows[0].wish.line - 1}] has changed, and amending its request"
+            raise forbidden_error(f"{action} needs a token that also acts for an operator or the faculty")
         return True
 
-    async def _send(self, job: ImportJob) -> BulkSubmission:
+    async def _send_planned_requests(self, job: ImportJob) -> BulkSubmission:
         """Send the planned requests until all have a final result."""
-        api, operator = self.call.api, operator_of(self.call.person)
-        self.call.record("sent a list of requests", term=self.term, requests=len(job.requests))
-        own_sender = sender_for(api.config, api.follower, self.call.person)
+        api, operator = self.call.api, operator_principal(self.call.person)
+        self.call.record_in_audit_trail("sent a list of requests", term=self.term, requests=len(job.requests))
+        own_sender = sender_for_user(api.config, api.follower, self.call.person)
         target = ImportTarget(api.config, ClusterOptions(api.directory), self.term, sender=own_sender)
         submission = job.submission = BulkSubmission(job.requests, target, job.preview, operator=operator)
         sender = ImportSender(job, api.config, api.follower, self._require_permission)
@@ -102,24 +102,24 @@ class SectionImport(NamedTuple):
             await run_in_threadpool(sender.run, is_unattended=True)
         except ImportRefused as error:
             if error.response.code == INVALID_GRANT:
-                raise unauthorized() from None
+                raise unauthorized_error() from None
             raise ApiError(409, str(error), code=error.response.code) from None
         except CommandExit as error:
-            raise unavailable(str(error).removesuffix(": run the same command again")) from None
+            raise unavailable_error(str(error).removesuffix(": run the same command again")) from None
         # The results of unchanged rows come from the preview, which can be ahead of the read model.
         await wait_until_readable(api, max(submission.last_seq, submission.preview.seq))
         if submission.takes_whole_week:
             raise ApiError(500, FOR_WHOLE_WEEK.removeprefix("note: "), code=FAILED)
         if not submission.is_complete:
-            raise unavailable(f"{len(submission.unresolved)} of the requests have no result yet")
-        _require_final(submission.results)
+            raise unavailable_error(f"{len(submission.unresolved_requests)} of the requests have no result yet")
+        _require_final_results(submission.results)
         return submission
 
 
-def _require_final(results: Mapping[str, Res]) -> None:
+def _require_final_results(results: Mapping[str, Res]) -> None:
     """Raise ApiError if a result reflects the state of the cluster rather than its row."""
     for response in results.values():
         if response.status == UNAVAILABLE:
-            raise refusal(response)
+            raise refusal_error(response)
         if response.code == ACK_TIMEOUT:
-            raise unavailable("a faculty could not confirm its rooms in time")
+            raise unavailable_error("a faculty could not confirm its rooms in time")

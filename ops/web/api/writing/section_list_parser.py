@@ -14,7 +14,7 @@ from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
 from nodes.imports.cells import is_placeholder
-from nodes.imports.details import fitted_details
+from nodes.imports.details import details_within_limits
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
@@ -108,12 +108,14 @@ def cell_text(value: object) -> str:
     return "" if value is None or value is UNSET else without_invisible(str(value))
 
 
-def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> ParsedList:
+def parse_section_list(
+    rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails
+) -> ParsedList:
     """Read the rows like `request --file --columns … --cross-listed`. A faulty row costs only its own section."""
     problems: dict[int, Sequence[Diagnostic]] = {}
     field_errors: dict[int, Sequence[Diagnostic]] = {}
     try:
-        parsed_file = _read(rows, term, faculties, details, field_errors)
+        parsed_file = _parse_rows_as_table(rows, term, faculties, details, field_errors)
     except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
@@ -128,15 +130,15 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
             elif note.code in WARNINGS or note.code == "merged_overlap":
                 notes[line - 1].append(str(note._replace(lines=())))
     request_of, requests = dict[int, int](), []
-    list_fields = frozenset(_list_fields(rows))
+    list_fields = frozenset(_fields_used_in_list(rows))
     detail_notes, room_finder = Diagnostics(), RoomFinder(details.catalog)
     for request in parsed_file.requests:
         own_rows = {
             source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]
         }
         try:
-            request = _completed(request, own_rows, list_fields, details.calendar, detail_notes)
-            requests.append(_with_room(request, own_rows.values(), room_finder))
+            request = _complete_request(request, own_rows, list_fields, details.calendar, detail_notes)
+            requests.append(_apply_named_rooms(request, own_rows.values(), room_finder))
         except _InvalidField as error:
             field_errors |= dict.fromkeys(own_rows, (error.diagnostic,))
         else:
@@ -150,14 +152,14 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
     left_out = [
         SkippedRow(
             Row(index + 1, []), cell_text(row.program), cell_text(row.group), "", "", problems.get(index, other_row),
-            resolver.number(cell_text(row.faculty)),
+            resolver.find_id(cell_text(row.faculty)),
         )
         for index, row in enumerate(rows) if index not in request_of
     ]  # fmt: skip
     return ParsedList(replace(parsed_file, requests=requests, left_out=left_out), request_of, notes)
 
 
-def _list_fields(rows: Sequence[Section]) -> Iterator[str]:
+def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:
     """Yield the fields that all rows state if any has them, as with a file's columns."""
     if any(row.weeks is not UNSET or row.first or row.until or row.on or row.dates for row in rows):
         yield "dates"
@@ -165,7 +167,7 @@ def _list_fields(rows: Sequence[Section]) -> Iterator[str]:
         yield "cross_listing"
 
 
-def _completed(
+def _complete_request(
     request: ImportedRequest,
     rows: Mapping[int, Section],
     list_fields: frozenset[str],
@@ -192,14 +194,14 @@ def _completed(
     if details:
         stated.update(f"details.{name}" for name in details)
         texts = {name: text for name, text in details.items() if text}
-        requirements = requirements._replace(details=fitted_details(texts, notes, Row(min(own_rows) + 1, [])))
+        requirements = requirements._replace(details=details_within_limits(texts, notes, Row(min(own_rows) + 1, [])))
     if any(row.dates for row in rows.values()):
-        requirements = _with_dates(requirements, rows, calendar)
+        requirements = _apply_listed_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
-    return ImportedRequest(*request[:6], requirements, row_id, _shared(frozenset(stated)), request.members)
+    return ImportedRequest(*request[:6], requirements, row_id, _intern_field_set(frozenset(stated)), request.members)
 
 
-def _with_room(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:
+def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:
     """Let a request keep the room that its rows name, or prefer them if they name several. Raises _InvalidField."""
     rooms: dict[str, None] = {}
     for name in (cell_text(row.room) for row in rows):
@@ -225,12 +227,12 @@ def _clean_details(index: int, row: Section, notes: Diagnostics) -> dict[str, st
 
 
 @lru_cache(maxsize=256)
-def _shared(fields: frozenset[str]) -> frozenset[str]:
+def _intern_field_set(fields: frozenset[str]) -> frozenset[str]:
     """Return one object for all equal sets, which saves memory in a long list."""
     return fields
 
 
-def _read(
+def _parse_rows_as_table(
     rows: Sequence[Section],
     term: str,
     faculties: Mapping[int, str],
@@ -247,8 +249,8 @@ def _read(
     table = [Row(0, titles)]
     for index, row in enumerate(rows):
         try:
-            part = _first_meeting(row) if row.dates else row
-            days = _days(part, details.calendar)
+            part = _keep_first_date_only(row) if row.dates else row
+            days = _date_range_cells(part, details.calendar)
         except _InvalidField as error:
             # With invalid times, the reader also leaves out the section's other rows, so that it keeps its meetings.
             field_errors[index] = [error.diagnostic]
@@ -257,18 +259,20 @@ def _read(
         table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
     parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
-    return parsed_file.with_combined(parsed_file.combinable)
+    return parsed_file.with_combined_sections(parsed_file.combinable)
 
 
-def _first_meeting(row: Section) -> Section:
-    """Return a row with only the first of its `dates`, which `_completed` replaces with all. Raises _InvalidField."""
+def _keep_first_date_only(row: Section) -> Section:
+    """Return a row with only the first of its `dates`, which `_complete_request` replaces with all. Raises _InvalidField."""
     if row.hours or row.weeks or row.first or row.until or row.on:
         raise _InvalidField("dates", "cannot be combined with hours, weeks, from, until or on")
     day, hours = dated_span_text(_parse_dates(row.dates or ())[0]).split()
     return msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
 
 
-def _with_dates(requirements: Requirements, rows: Mapping[int, Section], calendar: TermCalendar | None) -> Requirements:
+def _apply_listed_dates(
+    requirements: Requirements, rows: Mapping[int, Section], calendar: TermCalendar | None
+) -> Requirements:
     """Return requirements with all the meetings that their rows list by date. Raises _InvalidField."""
     if not all(row.dates for row in rows.values()):
         raise _InvalidField("dates", "another row of this section has the same times; list its meeting in dates too")
@@ -286,7 +290,7 @@ def _parse_dates(texts: Sequence[str]) -> tuple[DatedSpan, ...]:
         raise _InvalidField("dates", error.problem.detail.removeprefix("dates: ")) from None
 
 
-def _days(row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
+def _date_range_cells(row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
     """Return the cells for a row's first and last day. An open end is the term's. Raises _InvalidField."""
     if not (row.first or row.until or row.on):
         return "", ""

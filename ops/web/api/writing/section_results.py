@@ -13,15 +13,15 @@ from msgspec import Meta
 from nodes.rooms.wire import messages
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.import_results import ImportReport, RowKind
-from ops.text.effects import summary_of
-from ops.text.translations import texts_of
-from ops.web.api.writing.replies import Receipt, receipt_of
+from ops.text.effects import summarize_meetings
+from ops.text.translations import get_translations
+from ops.web.api.writing.replies import Receipt, to_api_receipt
 from ops.web.api.writing.section_list_parser import ParsedList, Section
 from projections.rooms.commands import CANCELED
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.preview import ListPreview
@@ -82,7 +82,7 @@ class ImportResult(msgspec.Struct):
     warning: Annotated[str | None, Meta(description="Set if the list matches almost nothing in a filled term.")] = None
 
 
-def import_result(
+def build_import_result(
     rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, preview: ListPreview,
     receipts: Mapping[str, messages.Receipt], import_id: str | None = None, warning: str | None = None,
 ) -> ImportResult:  # fmt: skip
@@ -95,33 +95,33 @@ def import_result(
         result = unclear[index] if request is None else report.rows[request]
         receipt = result.result.receipt if isinstance(result.result, Res) else None
         receipt = receipt or receipts.get(result.transaction_id or "")
-        calendar = counting_calendar((result.request and result.request.fit) or ANY, report.calendar)
+        calendar = week_numbering_calendar((result.request and result.request.fit) or ANY, report.calendar)
         dates = describe(result.times, calendar) if result.times and calendar else None
         entries.append(
             SectionResult(
                 row.id, cast(_Status, result.status), result.transaction_id, list(result.rooms), result.reason or None,
-                receipt_of(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
+                to_api_receipt(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
                 [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))], dates,
-                result.kind, [ChangedValue(**change.fields()) for change in result.changes], list(result.meetings),
+                result.kind, [ChangedValue(**change.to_json_fields()) for change in result.changes], list(result.meetings),
             )
         )  # fmt: skip
     missing = [
-        _missing(booking, is_imported=True, is_released=result.status == CANCELED)
+        _build_missing_section(booking, is_imported=True, is_released=result.status == CANCELED)
         for booking, result in zip(preview.missing, report.missing, strict=True)
         if not booking.is_denied
     ]
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
     changes[RowKind.MISSING] = len(missing)
-    missing += [_missing(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
+    missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
     return ImportResult(counts, missing, entries, changes, import_id, warning)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:
-    return summary_of(DatedTimes(Times.of(times), times, calendar), texts_of("en"))
+    return summarize_meetings(DatedTimes(Times.of(times), times, calendar), get_translations("en"))
 
 
-def _missing(booking: UnpairedBooking, *, is_imported: bool, is_released: bool) -> MissingSection:
+def _build_missing_section(booking: UnpairedBooking, *, is_imported: bool, is_released: bool) -> MissingSection:
     return MissingSection(
         booking.faculty_id, booking.transaction_id, booking.program, booking.fit.group or None, list(booking.rooms),
         is_imported, is_released,

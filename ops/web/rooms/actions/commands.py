@@ -21,7 +21,7 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.cluster.grants.model import GrantRefused
 from ops.rooms.services.sender import Sender
-from ops.rooms.services.server_requests import ask_primary, attributed, is_unanswered
+from ops.rooms.services.server_requests import ask_primary, is_unanswered, with_attribution
 from ops.rooms.services.submit import ask_faculty
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.live.log_follower import LogFollower
@@ -52,32 +52,34 @@ CHANGED: Final = "CHANGED"
 Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
 
 
-def operator_of(person: SignedInUser | None) -> Principal | None:
+def operator_principal(person: SignedInUser | None) -> Principal | None:
     """Return the operator principal that the user may act as, or None."""
     return None if person is None else person.operator
 
 
-def corrections_of(person: SignedInUser | None, cell: RoomCell, closures: Iterable[RoomClosure] = ()) -> Sequence[str]:
+def allowed_corrections(
+    person: SignedInUser | None, cell: RoomCell, closures: Iterable[RoomClosure] = ()
+) -> Sequence[str]:
     """Return the corrections that the user may apply to a room, which may be closed for part of the term."""
     actions_by_state = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
     reopening = (REOPEN,) if cell.state != CLOSED and any(closure.room == cell.room.id for closure in closures) else ()
-    return () if operator_of(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
+    return () if operator_principal(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
 
 
-def speaker_for(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
+def releasing_principal(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
     """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(lifecycle.faculty_id)
     if lifecycle.result != CONFIRMED or person is None:
         return None
-    return operator_of(person) or (faculty if person.may_be(faculty) else None)
+    return operator_principal(person) or (faculty if person.may_act_as(faculty) else None)
 
 
-def may_change(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
+def may_amend_request(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
     """Return whether the user may amend the enrollment or meeting times of a request."""
-    return speaker_for(person, lifecycle) is not None
+    return releasing_principal(person, lifecycle) is not None
 
 
-def too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
+def refusal_if_too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
     """Return the refusal of a correction that has more changes than one message can hold, or None."""
     is_too_large = len(correction.changes) > PLACEMENT_CHANGES_MAX
     return Res(correction.transaction_id, INVALID, TOO_MANY) if is_too_large else None
@@ -96,7 +98,7 @@ def displayed_seq(form: FormData, follower: LogFollower) -> int:
     return int(posted_seq)
 
 
-async def wait_for_number(
+async def wait_for_request_number(
     follower: LogFollower, faculty_id: int, transaction_id: str, *, held: bool = False
 ) -> int | None:
     """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.
@@ -104,17 +106,17 @@ async def wait_for_number(
     With `held`, a pending proposal is sufficient.
     """
 
-    def find_number() -> int | None:
-        for lifecycle in follower.requests.with_id(transaction_id):
+    def find_request_number() -> int | None:
+        for lifecycle in follower.requests.find_by_id(transaction_id):
             if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
                 return lifecycle.number
         return None
 
-    await follower.wait_until(lambda: find_number() is not None)
-    return find_number()
+    await follower.wait_until(lambda: find_request_number() is not None)
+    return find_request_number()
 
 
-def sender_for(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
+def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
     """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
     if not config.logged.is_active:
         return Sender()
@@ -131,13 +133,13 @@ class CommandSender:
     """
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
-        self._config, self._wait_s = config, wait_s
+        self._config, self._reply_timeout_s = config, wait_s
         self._follower = follower
-        self._context: Context | None = None
+        self._zmq_context: Context | None = None
         self._allow_list: AllowListWatcher | None = None
-        self._in_flight: dict[Hashable, asyncio.Future[Any]] = {}
+        self._in_flight_commands: dict[Hashable, asyncio.Future[Any]] = {}
 
-    async def ask(
+    async def send_room_request(
         self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None], person: SignedInUser | None
     ) -> Res | None:
         """Send a request for rooms and return the result.
@@ -145,8 +147,8 @@ class CommandSender:
         None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
         request is sent. Raises KeysError, GrantRefused, or any exception from `on_start`.
         """
-        sender, role = sender_for(self._config, self._follower, person), principals.program(faculty_id)
-        request = attributed(request, sender.attribution_as(role))
+        sender, role = sender_for_user(self._config, self._follower, person), principals.program(faculty_id)
+        request = with_attribution(request, sender.attribution_for_role(role))
 
         def ask_faculty_process(sockets: Context) -> Res:
             security = security_of(self._config, role, self._allow_list)
@@ -154,26 +156,26 @@ class CommandSender:
             response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
             return response
 
-        def start() -> asyncio.Future[Res]:
+        def start_request() -> asyncio.Future[Res]:
             if sender.client is None:
                 return self._start_thread(ask_faculty_process)
             return asyncio.wrap_future(sender.client.submit(faculty_id, request))
 
-        return await self._send_once((faculty_id, request), start, on_start)
+        return await self._send_once((faculty_id, request), start_request, on_start)
 
-    async def settle(
+    async def send_admin_command(
         self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
     ) -> RegistrarAnswer | None:
-        """Send an administrative command to the servers as `principal`, and return the reply or None, like `ask`.
+        """Send an administrative command to the servers as `principal`, and return the reply or None, like `send_room_request`.
 
         After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
         """
-        if isinstance(request, PlacementsRequest) and (refusal := too_large(request)):
+        if isinstance(request, PlacementsRequest) and (refusal := refusal_if_too_large(request)):
             return refusal
         answer = await self._ask_primary(principal, request, on_start, person, SETTLE_PATIENCE_S)
         assert not isinstance(answer, Proposal), "only a request for rooms gets a proposal"
         if answer is not None and answer.receipt is not None:
-            await self._follower.reads(answer.receipt.seq)
+            await self._follower.wait_for_seq(answer.receipt.seq)
         return answer
 
     async def decide(
@@ -195,14 +197,14 @@ class CommandSender:
         person: SignedInUser | None,
         wait_s: float,
     ) -> ServerAnswer | None:
-        sender = sender_for(self._config, self._follower, person)
-        request = attributed(request, sender.attribution_as(role))
+        sender = sender_for_user(self._config, self._follower, person)
+        request = with_attribution(request, sender.attribution_for_role(role))
 
-        def send(sockets: Context) -> ServerAnswer | None:
-            answer, _ = ask_primary(self._config, request, sender.key_for(role), sockets, self._allow_list)
+        def send_to_primary(sockets: Context) -> ServerAnswer | None:
+            answer, _ = ask_primary(self._config, request, sender.key_principal_for(role), sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
-        return await self._send_once((role, request), partial(self._start_thread, send), on_start, wait_s)
+        return await self._send_once((role, request), partial(self._start_thread, send_to_primary), on_start, wait_s)
 
     async def _send_once(
         self,
@@ -212,19 +214,19 @@ class CommandSender:
         wait_s: float = PATIENCE_S,
     ) -> Result | None:
         """Start a command unless an identical one is in flight, and wait up to `wait_s` for its reply."""
-        if key not in self._in_flight:
-            if len(self._in_flight) >= AT_ONCE:
+        if key not in self._in_flight_commands:
+            if len(self._in_flight_commands) >= AT_ONCE:
                 return None
             on_start()
-            self._in_flight[key] = start()
-            self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
-        answer: asyncio.Future[Result] = self._in_flight[key]
-        await asyncio.wait([answer], timeout=max(wait_s, self._wait_s))
+            self._in_flight_commands[key] = start()
+            self._in_flight_commands[key].add_done_callback(lambda _: self._in_flight_commands.pop(key))
+        answer: asyncio.Future[Result] = self._in_flight_commands[key]
+        await asyncio.wait([answer], timeout=max(wait_s, self._reply_timeout_s))
         reply = answer.result() if answer.done() else None
         if isinstance(reply, Res) and reply.code == INVALID_GRANT:
             raise GrantRefused
         if isinstance(reply, RegistrarAnswer):
-            self._follower.note_receipt(reply.receipt)
+            self._follower.record_receipt(reply.receipt)
         return reply
 
     def _refresh_allow_list(self) -> None:
@@ -238,9 +240,9 @@ class CommandSender:
         self._refresh_allow_list()
         loop = asyncio.get_running_loop()
         answer: asyncio.Future[Result] = loop.create_future()
-        self._context = sockets = self._context or context()
+        self._zmq_context = sockets = self._zmq_context or context()
 
-        def run() -> None:
+        def send_and_set_result() -> None:
             try:
                 result = send(sockets)
             except Exception as error:  # noqa: BLE001 - an unresolved future would occupy its slot forever
@@ -248,5 +250,7 @@ class CommandSender:
             else:
                 loop.call_soon_threadsafe(answer.set_result, result)
 
-        threading.Thread(target=run, daemon=True).start()  # daemon: a pending reply must not delay shutdown
+        threading.Thread(
+            target=send_and_set_result, daemon=True
+        ).start()  # daemon: a pending reply must not delay shutdown
         return answer

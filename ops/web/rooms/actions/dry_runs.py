@@ -16,9 +16,15 @@ from es.errors import EsError
 from es.log.base import LogHead
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from ops.log.follow import CommittedEvent, proven_commit_seq
-from ops.log.reader import held_by_all, logs_here, opened, place_of, read_committed
+from ops.log.reader import (
+    last_common_seq,
+    local_log_directories,
+    open_log_readonly,
+    path_for_crash_message,
+    replay_committed_events,
+)
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.correction_effects import BookingCommand, DryRun, dry_run
 from ops.terminal.exit_codes import CommandExit
@@ -29,34 +35,38 @@ _Result = TypeVar("_Result")
 def dry_run_in_child(
     config: ClusterConfig, command: BookingCommand, history_head: LogHead, today: date
 ) -> DryRun | None:
-    """Dry-run a correction on the state from `read_state`. Return None if no local log is readable."""
-    return from_state_in_child(config, history_head, lambda state: dry_run(state, command, today))
+    """Dry-run a correction on the state from `read_committed_state`. Return None if no local log is readable."""
+    return call_with_state_in_child(config, history_head, lambda state: dry_run(state, command, today))
 
 
-def from_state_in_child(config: ClusterConfig, history_head: LogHead, use: Callable[[Fold], _Result]) -> _Result | None:
-    """Call `use` in a child with the state from `read_state`. Return None if no local log is readable."""
+def call_with_state_in_child(
+    config: ClusterConfig, history_head: LogHead, use: Callable[[Fold], _Result]
+) -> _Result | None:
+    """Call `use` in a child with the state from `read_committed_state`. Return None if no local log is readable."""
 
-    def read() -> Iterator[_Result]:
-        yield use(read_state(config, history_head))
+    def read_and_use_state() -> Iterator[_Result]:
+        yield use(read_committed_state(config, history_head))
 
     try:
-        with closing(SubprocessIterator(place_of(logs_here(config)), read, detached=True)) as child:
+        with closing(
+            SubprocessIterator(path_for_crash_message(local_log_directories(config)), read_and_use_state, detached=True)
+        ) as child:
             return next(child)
     except (SubprocessKilled, EsError, OSError, CommandExit):
         return None
 
 
-def read_state(config: ClusterConfig, history_head: LogHead) -> Fold:
+def read_committed_state(config: ClusterConfig, history_head: LogHead) -> Fold:
     """Return the newest committed state in the local logs. Call this in a child process.
 
     `history_head` is the end of the read model, which can be ahead of the commit points that the logs have stored.
     """
     known = CommittedEvent(history_head.seq, history_head.hash.hex())
     commit_seqs: dict[Path, int] = {}
-    for data_dir in logs_here(config):
-        with opened(data_dir) as log:
+    for data_dir in local_log_directories(config):
+        with open_log_readonly(data_dir) as log:
             commit_seqs[data_dir] = proven_commit_seq(log, known)
     data_dir, end_seq = max(commit_seqs.items(), key=lambda item: item[1])
     if len(commit_seqs) == len(config.servers):  # another client may have received its reply just now
-        end_seq = max(end_seq, held_by_all(list(commit_seqs)))
-    return read_committed(data_dir, Fold([rooms_of(config)]), end_seq)
+        end_seq = max(end_seq, last_common_seq(list(commit_seqs)))
+    return replay_committed_events(data_dir, Fold([configured_machine(config)]), end_seq)

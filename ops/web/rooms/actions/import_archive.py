@@ -64,23 +64,23 @@ class FileStore:
             partial = self._folder / "upload.part"
             partial.write_bytes(description + b"\n" + file.data)
             partial.replace(self._folder / key)
-            other_files = [stored_file for stored_file in self.files() if stored_file.key != key]
+            other_files = [stored_file for stored_file in self.list_files() if stored_file.key != key]
             surplus = [stored_file for stored_file in other_files if stored_file.term == term][FILES_PER_TERM_MAX - 1 :]
             surplus += [stored_file for stored_file in other_files if stored_file not in surplus][FILES_MAX - 1 :]
             for stored_file in surplus:
                 (self._folder / stored_file.key).unlink(missing_ok=True)
         return key
 
-    def files(self) -> list[StoredFile]:
+    def list_files(self) -> list[StoredFile]:
         """Return the readable files, newest first."""
-        entries = (self._read(path.name, with_data=False) for path in self._folder.glob("*"))
+        entries = (self._read_stored_file(path.name, with_data=False) for path in self._folder.glob("*"))
         return sorted((entry[0] for entry in entries if entry), key=lambda file: -file.stored_us)
 
     def load(self, key: str) -> tuple[StoredFile, ImportFile] | None:
         """Return a stored file, or None if it is missing or damaged."""
-        return self._read(key, with_data=True)
+        return self._read_stored_file(key, with_data=True)
 
-    def _read(self, key: str, *, with_data: bool) -> tuple[StoredFile, ImportFile] | None:
+    def _read_stored_file(self, key: str, *, with_data: bool) -> tuple[StoredFile, ImportFile] | None:
         if not _KEY.fullmatch(key):
             return None
         path = self._folder / key

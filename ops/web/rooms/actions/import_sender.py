@@ -9,7 +9,7 @@ from typing import Final
 from nodes.config.cluster import ClusterConfig
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_sending import overlaps_other_import, send_import
-from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
+from ops.rooms.services.preview_mismatches import MismatchCause, find_mismatch_cause
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.planning.import_options import ImportOptions
@@ -28,43 +28,45 @@ class ImportSender:
     def __init__(
         self, job: ImportJob, config: ClusterConfig, follower: LogFollower, approve: Callable[[ListPreview], bool]
     ) -> None:
-        self._job, self._config, self._follower, self._approve = job, config, follower, approve
+        self._import_job, self._config, self._follower, self._approve_preview = job, config, follower, approve
         self._loop = asyncio.get_running_loop()
 
     def run(self, *, is_unattended: bool) -> None:
         """Send the job's submission. Raises CommandExit, EsError or OSError."""
-        assert self._job.submission is not None
-        send_import(self._job.submission, self, is_unattended=is_unattended, resumes=True)
+        assert self._import_job.submission is not None
+        send_import(self._import_job.submission, self, is_unattended=is_unattended, resumes=True)
 
     def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
-        async def check() -> bool:
-            self._follower.note_receipt(submission.last_receipt)
-            await self._follower.reads(start_seq)
-            self._job.was_outdated = overlaps_other_import(self._follower.history, submission, start_seq)
-            if self._job.was_outdated:
-                self._job.note_history(self._follower.history)
-            return self._job.was_outdated
+        async def check_for_other_import() -> bool:
+            self._follower.record_receipt(submission.last_receipt)
+            await self._follower.wait_for_seq(start_seq)
+            self._import_job.was_outdated = overlaps_other_import(self._follower.history, submission, start_seq)
+            if self._import_job.was_outdated:
+                self._import_job.record_history_head(self._follower.history)
+            return self._import_job.was_outdated
 
-        return asyncio.run_coroutine_threadsafe(check(), self._loop).result(FOLLOWER_WAIT_S)
+        return asyncio.run_coroutine_threadsafe(check_for_other_import(), self._loop).result(FOLLOWER_WAIT_S)
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         submission.send(stops_on_signals=False)
-        causes = asyncio.run_coroutine_threadsafe(self._causes(submission), self._loop).result(FOLLOWER_WAIT_S)
-        self._job.differences += zip(submission.mismatches, causes, strict=True)
+        causes = asyncio.run_coroutine_threadsafe(self._find_mismatch_causes(submission), self._loop).result(
+            FOLLOWER_WAIT_S
+        )
+        self._import_job.differences += zip(submission.mismatches, causes, strict=True)
         return causes
 
-    async def _causes(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+    async def _find_mismatch_causes(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         """Read the history on the event loop, which is the only place where it changes."""
-        self._follower.note_receipt(submission.last_receipt)
-        await self._follower.reads(submission.last_seq)
+        self._follower.record_receipt(submission.last_receipt)
+        await self._follower.wait_for_seq(submission.last_seq)
         if not submission.is_complete:  # the next preview must know what this import has done so far
-            self._job.note_history(self._follower.history)
-        return [cause_of(self._follower.history, mismatch) for mismatch in submission.mismatches]
+            self._import_job.record_history_head(self._follower.history)
+        return [find_mismatch_cause(self._follower.history, mismatch) for mismatch in submission.mismatches]
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
-        job = self._job
+        job = self._import_job
         preview = job.preview_again(self._config, options, earlier)
-        if preview is None or self._approve(preview):
+        if preview is None or self._approve_preview(preview):
             return preview
         job.refusal = None if job.submission is None else job.submission.moves_refused
         job.options, job.preview, job.submission, job.version = options, preview, None, job.version + 1

@@ -18,18 +18,18 @@ from es.log.base import EMPTY, LogHead
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms import principals
-from ops.log.reader import logs_here, place_of
+from ops.log.reader import local_log_directories, path_for_crash_message
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.bulk_submit import BulkSubmission
-from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
-from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unclear_names
-from ops.rooms.services.new_requests import default_start
+from ops.rooms.services.import_limits import ExceededLimit, find_exceeded_limit
+from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unreadable_row_sections
+from ops.rooms.services.new_requests import default_start_date
 from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch
-from ops.rooms.services.term_for_import import import_history
+from ops.rooms.services.term_for_import import read_import_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.actions.commands import operator_of
-from ops.web.rooms.actions.dry_runs import read_state
+from ops.web.rooms.actions.commands import operator_principal
+from ops.web.rooms.actions.dry_runs import read_committed_state
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import FileReview
@@ -99,7 +99,7 @@ class ImportJob:
     stored_key: str | None = None
     store_error: str | None = None
     _history_head: LogHead = EMPTY
-    _previewed: threading.Event = field(default_factory=threading.Event)
+    _preview_ready: threading.Event = field(default_factory=threading.Event)
 
     @property
     def preview_rows(self) -> Sequence[PreviewRow] | None:
@@ -109,36 +109,38 @@ class ImportJob:
     @property
     def requests(self) -> Sequence[ImportedRequest]:
         """The requests in file order."""
-        return self.parsed_file.requests if self.preview is None else self.preview.wishes
+        return self.parsed_file.requests if self.preview is None else self.preview.imported_requests
 
     def apply_file_choices(self) -> None:
         """Apply `combines` and `keeps_rooms` to the file as it was read. Refresh the preview afterwards."""
         parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
         if self.combines:
-            parsed_file = parsed_file.with_combined(parsed_file.combinable)
+            parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
         self.parsed_file = parsed_file.with_named_rooms() if self.keeps_rooms else parsed_file
         self.options = self.options._replace(overruled=frozenset())  # the rows have other indexes now
 
-    async def refresh(self, config: ClusterConfig, history: RequestHistory, wait_s: float = PREVIEW_WAIT_S) -> None:
+    async def refresh_preview(
+        self, config: ClusterConfig, history: RequestHistory, wait_s: float = PREVIEW_WAIT_S
+    ) -> None:
         """Plan and preview the requests in the background, and wait up to `wait_s` for the result.
 
         If sending has begun, the remaining requests keep their planned rooms where possible.
         """
         earlier_preview = None if self.submission is None else self.submission.preview
         self.version += 1
-        self.options = self.options._replace(since=default_start(whole_term=self.whole_term))
-        self.context = self.context._replace(unclear=unclear_names(self.parsed_file))
-        self.note_history(history)
+        self.options = self.options._replace(since=default_start_date(whole_term=self.whole_term))
+        self.context = self.context._replace(unclear=unreadable_row_sections(self.parsed_file))
+        self.record_history_head(history)
         self.planning, self.submission, self.error = PlanningProgress(), None, None
         self.differences, self.refusal, self.refused, self.was_outdated = [], None, None, False
-        self._previewed.clear()
+        self._preview_ready.clear()
         await run_in_threadpool(_preview_slots.acquire)
         threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()
         await self.wait_for_preview(wait_s)
 
-    def note_history(self, history: RequestHistory) -> None:
+    def record_history_head(self, history: RequestHistory) -> None:
         """Base the next preview on a state that includes all of `history`. Call this on the event loop."""
-        self.context = self.context._replace(history=import_history(history, self.term))
+        self.context = self.context._replace(history=read_import_history(history, self.term))
         self._history_head = history.head
 
     async def store_file(self, store: FileStore) -> None:
@@ -154,7 +156,7 @@ class ImportJob:
     async def wait_for_preview(self, wait_s: float = PREVIEW_WAIT_S) -> None:
         """Wait up to `wait_s` for the preview that is being computed, if any."""
         if self.planning is not None:
-            await run_in_threadpool(self._previewed.wait, wait_s)
+            await run_in_threadpool(self._preview_ready.wait, wait_s)
 
     def _finish_refresh(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
         preview = None
@@ -162,7 +164,7 @@ class ImportJob:
             preview = self._preview_in_child(config, self.options, earlier_preview)
         finally:
             self.preview, self.planning = preview, None
-            self._previewed.set()
+            self._preview_ready.set()
             _preview_slots.release()
 
     def preview_again(self, config: ClusterConfig, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
@@ -188,7 +190,9 @@ class ImportJob:
             self.context,
         )
         try:
-            with closing(SubprocessIterator(place_of(logs_here(config)), dry_run, detached=True)) as child:
+            with closing(
+                SubprocessIterator(path_for_crash_message(local_log_directories(config)), dry_run, detached=True)
+            ) as child:
                 while isinstance(item := next(child), PlanningProgress):
                     self.planning = item
                 return item
@@ -196,26 +200,28 @@ class ImportJob:
             return None
 
     @property
-    def exceeded(self) -> ExceededLimit | None:
+    def exceeded_limit(self) -> ExceededLimit | None:
         """The limit that the import would exceed. If there is one, nothing may be sent."""
-        return exceeded_limit(self.parsed_file.requests, self.preview_rows)
+        return find_exceeded_limit(self.parsed_file.requests, self.preview_rows)
 
 
-def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:
+def requestable_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:
     """Return the names, by id, of the faculties for which the user may request rooms."""
     return {
         faculty_id: name
         for faculty_id, name in config.faculty_names().items()
-        if person and person.may_be(principals.program(faculty_id))
+        if person and person.may_act_as(principals.program(faculty_id))
     }
 
 
 def may_change_faculty(person: SignedInUser | None, faculty_id: int) -> bool:
     """Return whether the user may change and release a faculty's existing requests."""
-    return person is not None and (operator_of(person) is not None or person.may_be(principals.faculty(faculty_id)))
+    return person is not None and (
+        operator_principal(person) is not None or person.may_act_as(principals.faculty(faculty_id))
+    )
 
 
-def may_replace(person: SignedInUser | None, preview: ListPreview) -> bool:
+def may_change_existing_requests(person: SignedInUser | None, preview: ListPreview) -> bool:
     """Return whether the user may change the existing requests that an import changes or releases."""
     return all(may_change_faculty(person, faculty_id) for faculty_id in preview.changed_faculties)
 
@@ -223,7 +229,7 @@ def may_replace(person: SignedInUser | None, preview: ListPreview) -> bool:
 def changeable_faculties(config: ClusterConfig, person: SignedInUser | None) -> frozenset[int]:
     """Return the faculties whose cross-listed classes another faculty's rows may change, if this user sends them."""
     return frozenset(
-        faculty_id for faculty_id in own_faculties(config, person) if may_change_faculty(person, faculty_id)
+        faculty_id for faculty_id in requestable_faculties(config, person) if may_change_faculty(person, faculty_id)
     )
 
 
@@ -238,16 +244,16 @@ def _dry_run(
 ) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Runs in a child process."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    state = read_state(config, history_head)
+    state = read_committed_state(config, history_head)
     progress = PlanningProgress()
 
-    def record(phase: Phase, assigned_count: int) -> None:
+    def record_progress(phase: Phase, assigned_count: int) -> None:
         nonlocal progress
         progress = PlanningProgress(phase, assigned_count)
 
     with ThreadPoolExecutor(1) as executor:
         preview = executor.submit(
-            preview_import, state, requests, config, term, options, record, earlier_preview, context
+            preview_import, state, requests, config, term, options, record_progress, earlier_preview, context
         )
         while not wait([preview], PROGRESS_INTERVAL_S).done:
             yield progress

@@ -10,9 +10,9 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.new_faculties import offer_faculties
+from ops.rooms.services.new_faculties import plan_new_faculties
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.rooms.actions.commands import CommandSender, operator_of
+from ops.web.rooms.actions.commands import CommandSender, operator_principal
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.commands import ACCEPTED
 
@@ -30,32 +30,34 @@ class UnknownFaculties:
         parsed_file: RequestImport,
         read: Callable[[Mapping[int, str]], RequestImport],
     ) -> None:
-        self._config, self._follower, self._read = config, follower, read
+        self._config, self._follower, self._parse_file = config, follower, read
         self._unknown_names = parsed_file.unknown_faculties
-        self.offer = offer_faculties(config, list(follower.history.faculties), self._unknown_names)
+        self.offer = plan_new_faculties(config, list(follower.history.faculties), self._unknown_names)
         self.error: str | None = None
 
     def __bool__(self) -> bool:
         return bool(self.offer.names or self.offer.typos)
 
-    async def add(
+    async def add_offered(
         self, commands: CommandSender, person: SignedInUser, confirmed_names: Collection[str], people: UserSessions
     ) -> bool:
         """Add the offered faculties and the `confirmed_names` typos, as an operator. Return whether that succeeded."""
-        operator = operator_of(person)
+        operator = operator_principal(person)
         assert operator is not None
-        offer = offer_faculties(self._config, self._follower.history.faculties, self._unknown_names, confirmed_names)
+        offer = plan_new_faculties(self._config, self._follower.history.faculties, self._unknown_names, confirmed_names)
         self.error = offer.error
         if offer.can_add:
-            note = partial(people.note, person, "added faculties", faculties=offer.names)
-            answer = await commands.settle(operator, DirectoryRequest(str(uuid4()), offer.change), note, person)
+            note = partial(people.record_in_audit_trail, person, "added faculties", faculties=offer.names)
+            answer = await commands.send_admin_command(
+                operator, DirectoryRequest(str(uuid4()), offer.to_directory_change), note, person
+            )
             if answer is None:
                 self.error = "no primary answered"
             elif isinstance(answer, Res) and answer.status != ACCEPTED:
                 self.error = answer.reason or answer.status
         return self.error is None
 
-    def read_again(self) -> tuple[RequestImport, UnknownFaculties | None]:
+    def reparse_file(self) -> tuple[RequestImport, UnknownFaculties | None]:
         """Parse the file with the cluster's current faculties, and return those that are still unknown. Blocks."""
-        parsed_file = self._read(self._config.faculty_names())
-        return parsed_file, UnknownFaculties(self._config, self._follower, parsed_file, self._read) or None
+        parsed_file = self._parse_file(self._config.faculty_names())
+        return parsed_file, UnknownFaculties(self._config, self._follower, parsed_file, self._parse_file) or None

@@ -15,9 +15,11 @@ def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[G
     is_shared = people.grants.revoke(grants, person.attribution)
     for grant in grants:
         if grant.kind == LINK:
-            people.note(person, "revoked a sign-in link", whose=grant.name)
+            people.record_in_audit_trail(person, "revoked a sign-in link", whose=grant.name)
         elif grant.kind == TOKEN:
-            people.note(person, "revoked an API token", token=grant.name)
+            people.record_in_audit_trail(person, "revoked an API token", token=grant.name)
         else:
-            people.note(person, "revoked a calendar feed", feed=grant.id, **{grant.subject: grant.name})
+            people.record_in_audit_trail(
+                person, "revoked a calendar feed", feed=grant.id, **{grant.subject: grant.name}
+            )
     return is_shared

@@ -13,16 +13,16 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_effects import as_previewed
-from ops.rooms.services.corrections import ConcurrentChange, SectionKey, conflicts, sections_in
-from ops.rooms.services.term_dates import calendar_of
+from ops.rooms.services.correction_effects import pin_to_preview
+from ops.rooms.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
+from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import today
-from ops.text.corrections import state_in_words
-from ops.web.rooms.actions.commands import CHANGED, too_large
+from ops.text.corrections import section_state_in_words
+from ops.web.rooms.actions.commands import CHANGED, refusal_if_too_large
 from ops.web.rooms.actions.dry_runs import dry_run_in_child
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.server import texts_in
+from ops.web.server import translations_for
 from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import BookingEffect
@@ -89,11 +89,11 @@ class CorrectionPreviews:
 
     async def preview(self, origin: CorrectionOrigin, command: CorrectPlacements) -> Response | Res:
         """Dry-run a correction. Return the redirect to its preview, or the refusal that it would get."""
-        if refusal := too_large(command):
+        if refusal := refusal_if_too_large(command):
             return refusal
         history = self._history
-        seq, calendar = history.seq, calendar_of(history, command.term, {})
-        old_sections = sections_in(history, command) if command.term in history.terms else {}
+        seq, calendar = history.seq, find_term_calendar(history, command.term, {})
+        old_sections = sections_in_correction(history, command) if command.term in history.terms else {}
         result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head, today())
         if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
@@ -101,27 +101,34 @@ class CorrectionPreviews:
             return Res(command.transaction_id, answer.status, answer.code, answer.reason)
         pending_correction = PendingCorrection(
             origin=origin,
-            command=as_previewed(command, result),
+            command=pin_to_preview(command, result),
             seq=seq,
             calendar=calendar,
             before=old_sections,
             sections=result.effects,
             alternatives=result.alternatives,
         )
-        key = self.pending.keep(pending_correction)
+        key = self.pending.store(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)
 
-    def overtaken(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
+    def redirect_if_changed_since(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
         """Return a redirect to `url` that shows both states, if a correction's sections changed after event `seq`."""
-        if not (result := conflicts(self._history, command, seq)):
+        if not (result := find_concurrent_changes(self._history, command, seq)):
             return None
-        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.keep(result)})
+        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.store(result)})
         return RedirectResponse(f"{url}{'&' if '?' in url else '?'}{query}", 303)
 
     def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:
         """Return the name, earlier state and current state of each section in the conflict that the URL names."""
-        translate, result = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
+        translate, result = (
+            translations_for(request),
+            self._conflicts.get(request.query_params.get("cambios", "")) or (),
+        )
         return [
-            (old_section.names[0], state_in_words(old_section, translate), state_in_words(new_section, translate))
+            (
+                old_section.names[0],
+                section_state_in_words(old_section, translate),
+                section_state_in_words(new_section, translate),
+            )
             for old_section, new_section in result
         ]

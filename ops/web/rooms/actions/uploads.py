@@ -9,7 +9,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic
 from ops.text.diagnostics import diagnostics_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 
 UPLOADS_MAX: Final = 50
 """Beyond this number the oldest entry is evicted, and its file must be uploaded again."""
@@ -21,14 +21,14 @@ class Uploads(Generic[Upload]):
     """A bounded store of uploads, keyed by a random token that appears in the URL of the next page."""
 
     def __init__(self, limit: int = UPLOADS_MAX) -> None:
-        self._limit = limit
+        self._max_uploads = limit
         self._uploads: OrderedDict[str, Upload] = OrderedDict()
 
-    def keep(self, upload: Upload) -> str:
+    def store(self, upload: Upload) -> str:
         """Store an upload and return its key."""
         key = secrets.token_urlsafe(12)
         self._uploads[key] = upload
-        if len(self._uploads) > self._limit:
+        if len(self._uploads) > self._max_uploads:
             self._uploads.popitem(last=False)
         return key
 
@@ -52,5 +52,7 @@ class FileReview(NamedTuple):
 
     def warnings(self, language: str) -> Sequence[str]:
         """Return the translated notes that the user should see first."""
-        sentences = diagnostics_in_words([note for note in self.notes if note.code in WARNINGS], texts_of(language))
+        sentences = diagnostics_in_words(
+            [note for note in self.notes if note.code in WARNINGS], get_translations(language)
+        )
         return [f"{sentence[:1].upper()}{sentence[1:]}" for sentence in sentences]

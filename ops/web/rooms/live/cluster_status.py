@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.status_polling import assemble, fetch_statuses, label, processes_in
-from ops.cluster.status_web import observe_web
+from ops.cluster.status_polling import build_cluster_status, fetch_statuses, process_entries, process_label
+from ops.cluster.status_web import fetch_web_statuses
 
 EVERY_S: Final = 1.0
 _LATENCIES: Final = "recent_latencies_us"
@@ -22,25 +22,33 @@ class ClusterStatusCache:
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
         self._lock = asyncio.Lock()
-        self._polled_s = float("-inf")
-        self._answers: Mapping[str, Any] = {}
-        self._seen_us: dict[str, int] = {}
+        self._last_poll_s = float("-inf")
+        self._status_by_process: Mapping[str, Any] = {}
+        self._last_seen_us: dict[str, int] = {}
         self._latencies_us: Counter[int] = Counter()
 
-    async def observed(self) -> ClusterStatus:
+    async def get_status(self) -> ClusterStatus:
         """Return the status of all processes, refreshing it if it is more than a second old."""
         async with self._lock:
-            if time.monotonic() - self._polled_s >= EVERY_S:
+            if time.monotonic() - self._last_poll_s >= EVERY_S:
                 responses, interfaces = await asyncio.gather(
                     asyncio.to_thread(fetch_statuses, self._config),
-                    asyncio.to_thread(observe_web, self._config, was_started=False, extra_fields=[_LATENCIES]),
+                    asyncio.to_thread(fetch_web_statuses, self._config, was_started=False, extra_fields=[_LATENCIES]),
                 )
-                self._answers = assemble(self._config, responses) | {"web_interfaces": interfaces}
-                faculties = [responses[label(faculty)] for faculty in self._answers["faculties"] if faculty["alive"]]
+                self._status_by_process = build_cluster_status(self._config, responses) | {"web_interfaces": interfaces}
+                faculties = [
+                    responses[process_label(faculty)]
+                    for faculty in self._status_by_process["faculties"]
+                    if faculty["alive"]
+                ]
                 self._latencies_us = _combine_latencies([*faculties, *interfaces])
-                self._polled_s, now_us = time.monotonic(), time.time_ns() // 1_000
-                self._seen_us |= {label(process): now_us for process in processes_in(self._answers) if process["alive"]}
-        return ClusterStatus(self._answers, dict(self._seen_us), self._latencies_us)
+                self._last_poll_s, now_us = time.monotonic(), time.time_ns() // 1_000
+                self._last_seen_us |= {
+                    process_label(process): now_us
+                    for process in process_entries(self._status_by_process)
+                    if process["alive"]
+                }
+        return ClusterStatus(self._status_by_process, dict(self._last_seen_us), self._latencies_us)
 
 
 def _combine_latencies(statuses: Iterable[Mapping[str, Any] | None]) -> Counter[int]:

@@ -26,5 +26,5 @@ class FollowedGrantLog(GrantLog):
     def is_behind(self) -> bool:
         return not self.is_complete() or (self.is_active and self._follower.why_not_ready() is not None)
 
-    def wait_for(self, receipt: Receipt) -> None:
-        self._follower.wait_in_thread(receipt)
+    def wait_for_receipt(self, receipt: Receipt) -> None:
+        self._follower.wait_for_receipt_from_thread(receipt)

@@ -24,7 +24,7 @@ from nodes.rooms.wire.messages import Receipt
 from ops.log.follow import CommittedEvent
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
-from ops.rooms.services.logged_settings import settings_in
+from ops.rooms.services.logged_settings import logged_settings_from_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.rooms.live.primary_link import PrimaryLink
 from projections.rooms.history.store import RequestHistory
@@ -81,7 +81,7 @@ class HistoryUpdate(NamedTuple):
     has_term_event: bool = False
 
 
-def _newest_snapshot(config: ClusterConfig) -> RequestHistory:
+def _load_newest_snapshot(config: ClusterConfig) -> RequestHistory:
     """Load the read model from the newest local snapshot, if any. It is checked against the logs when they are read."""
     newest, snapshot = RequestHistory(), None
     for server in config.servers:
@@ -104,24 +104,24 @@ class LogFollower:
     def __init__(self, config: ClusterConfig, interface_name: str | None = None) -> None:
         self._config, self._servers = config, config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
-        self.history = _newest_snapshot(config)
-        config.adopt(settings_in(self.history))
-        self._begins_after = self.history.head
+        self.history = _load_newest_snapshot(config)
+        config.set_logged_settings(logged_settings_from_history(self.history))
+        self._initial_head = self.history.head
         self.campus = RoomStatusQuery(self.history)
         self.requests = RequestQuery(self.history)
         self.log = EventLogReader(self.history)
         self._on_change: Callable[[HistoryUpdate], None]
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []
-        self._children: dict[str, SubprocessIterator[LogUpdate]] = {}
+        self._reader_processes: dict[str, SubprocessIterator[LogUpdate]] = {}
         self._wakeup_pipes: list[Connection] = []
-        self._known_committed: CommittedEvent | None = None
-        self._applied = asyncio.Event()
-        self._ends: dict[str, int] = {}
-        self._diverged_at: dict[str, int] = {}
-        self._errors: dict[str, str] = {}
-        self._live_s = float("-inf")
-        self._live_us: int | None = None
+        self._last_known_commit: CommittedEvent | None = None
+        self._events_applied = asyncio.Event()
+        self._end_seq_by_server: dict[str, int] = {}
+        self._diverged_seq_by_server: dict[str, int] = {}
+        self._errors_by_server: dict[str, str] = {}
+        self._last_live_monotonic_s = float("-inf")
+        self._last_live_wall_us: int | None = None
         self._has_caught_up = False
         self.on_batch: Callable[[Batch], None] | None = None
         """Called with each batch after it is applied."""
@@ -138,14 +138,16 @@ class LogFollower:
             wakeups, wakeup_pipe = Pipe(duplex=False)
             os.set_blocking(wakeup_pipe.fileno(), False)
             self._wakeup_pipes.append(wakeup_pipe)
-            thread = threading.Thread(target=self._follow, args=(server, wakeups, loop), name=name, daemon=True)
+            thread = threading.Thread(
+                target=self._follow_server_log, args=(server, wakeups, loop), name=name, daemon=True
+            )
             self._threads.append(thread)
             thread.start()
 
     async def stop(self) -> None:
         """Stop the child processes and wait for their threads."""
         self._is_stopping.set()
-        for child in list(self._children.values()):
+        for child in list(self._reader_processes.values()):
             child.close()
         for thread in self._threads:
             await asyncio.to_thread(thread.join)
@@ -153,20 +155,20 @@ class LogFollower:
             pipe.close()
         await asyncio.to_thread(self.primary.close)
 
-    def note_receipt(self, receipt: Receipt | None) -> None:
+    def record_receipt(self, receipt: Receipt | None) -> None:
         """Record that a reply's event is committed, so that waiting for it need not outlast a server's heartbeat."""
-        if receipt is not None and (self._known_committed is None or receipt.seq > self._known_committed.seq):
-            self._known_committed = CommittedEvent(receipt.seq, receipt.hash)
+        if receipt is not None and (self._last_known_commit is None or receipt.seq > self._last_known_commit.seq):
+            self._last_known_commit = CommittedEvent(receipt.seq, receipt.hash)
 
-    async def reads(self, seq: int) -> None:
+    async def wait_for_seq(self, seq: int) -> None:
         """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
         await self.wait_until(lambda: self.history.seq >= seq)
 
-    def wait_in_thread(self, receipt: Receipt) -> None:
-        """Like `reads` for a reply's event, but called from another thread."""
-        self._loop.call_soon_threadsafe(self.note_receipt, receipt)
+    def wait_for_receipt_from_thread(self, receipt: Receipt) -> None:
+        """Like `wait_for_seq` for a reply's event, but called from another thread."""
+        self._loop.call_soon_threadsafe(self.record_receipt, receipt)
         with suppress(TimeoutError):  # the event loop has stopped
-            asyncio.run_coroutine_threadsafe(self.reads(receipt.seq), self._loop).result(2 * READ_WITHIN_S)
+            asyncio.run_coroutine_threadsafe(self.wait_for_seq(receipt.seq), self._loop).result(2 * READ_WITHIN_S)
 
     async def wait_until(self, condition: Callable[[], bool]) -> None:
         """Read new events without delay until `condition` holds, for at most READ_WITHIN_S seconds."""
@@ -174,12 +176,12 @@ class LogFollower:
         while not condition() and time.monotonic() < deadline_s:
             for pipe in self._wakeup_pipes:
                 with suppress(OSError):  # the pipe is closed, or full because its log is not here or its reader hangs
-                    pipe.send(self._known_committed)
+                    pipe.send(self._last_known_commit)
             with suppress(TimeoutError):
                 async with asyncio.timeout(WAKE_INTERVAL_S):
-                    await self._applied.wait()
+                    await self._events_applied.wait()
 
-    async def hash_of(self, seq: int) -> str | None:
+    async def batch_hash_at(self, seq: int) -> str | None:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
         return self.history.hash_of(seq).hex() if 1 <= seq <= self.history.seq else None
 
@@ -187,7 +189,10 @@ class LogFollower:
         """Return whether every readable log has been read to its end once. A stopped server's log ends too early."""
         if not self._has_caught_up:
             names = {server.name for server in self._servers if (server.data / DATA_FILE).exists()}
-            ends = [self._ends.get(name) for name in names - self._errors.keys() - self._diverged_at.keys()]
+            ends = [
+                self._end_seq_by_server.get(name)
+                for name in names - self._errors_by_server.keys() - self._diverged_seq_by_server.keys()
+            ]
             self._has_caught_up = bool(ends) and all(end is not None and end <= self.history.seq for end in ends)
         return self._has_caught_up
 
@@ -198,41 +203,45 @@ class LogFollower:
         if self._config.logged.is_active:
             return self.primary.why_behind(self.history.seq)
         # Before the activation an interface has no key, so it cannot hear the primary.
-        return None if time.monotonic() - self._live_s < FRESH_S else "the web server cannot read the log"
+        return (
+            None if time.monotonic() - self._last_live_monotonic_s < FRESH_S else "the web server cannot read the log"
+        )
 
     def freshness(self) -> FollowerStatus:
         """Return how up to date the read model is."""
         return FollowerStatus(
-            is_live=time.monotonic() - self._live_s < FRESH_S,
-            since_us=self._live_us,
+            is_live=time.monotonic() - self._last_live_monotonic_s < FRESH_S,
+            since_us=self._last_live_wall_us,
             seq=self.history.seq,
-            end_seq=max(self.history.seq, *self._ends.values(), 0),
-            differ_at_seq=min(self._diverged_at.values(), default=None),
-            troubles=dict(self._errors),
+            end_seq=max(self.history.seq, *self._end_seq_by_server.values(), 0),
+            differ_at_seq=min(self._diverged_seq_by_server.values(), default=None),
+            troubles=dict(self._errors_by_server),
         )
 
     # -- Methods that run in a log's thread
 
-    def _follow(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> None:
+    def _follow_server_log(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> None:
         with wakeups:
             while not self._is_stopping.is_set():
                 if (server.data / DATA_FILE).exists():
-                    error_text = self._relay(server, wakeups, loop)
+                    error_text = self._relay_updates(server, wakeups, loop)
                     loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
                 self._is_stopping.wait(RETRY_S)
 
-    def _relay(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> str:
+    def _relay_updates(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> str:
         """Relay updates from a log's child process until it ends. Return the error message, or "" if stopping."""
-        read = partial(stream_updates, server.data, self._begins_after, wakeups)
+        read = partial(stream_updates, server.data, self._initial_head, wakeups)
         with closing(SubprocessIterator(server.data, read, afresh=True)) as child:
-            self._children[server.name] = child
+            self._reader_processes[server.name] = child
             try:
                 while not self._is_stopping.is_set():
                     update = next(child)
-                    work_s = asyncio.run_coroutine_threadsafe(self._timed_update(server.name, update), loop).result()
+                    work_s = asyncio.run_coroutine_threadsafe(
+                        self._apply_and_time_update(server.name, update), loop
+                    ).result()
                     # Reading the whole log at full speed would slow down the server's requests. Later bursts are
                     # not throttled, or pages would fall further behind for as long as the load lasts.
-                    if not update.is_all and self._live_us is None:
+                    if not update.is_all and self._last_live_wall_us is None:
                         self._is_stopping.wait(throttle_delay_s(work_s, server.data / DATA_FILE))
             except (SubprocessKilled, EsError, OSError, CommandExit) as error:
                 return str(error)
@@ -241,11 +250,11 @@ class LogFollower:
     # -- Methods that run in the event loop
 
     def _on_reader_exit(self, name: str, error_text: str) -> None:
-        self._errors[name] = error_text
-        self._ends.pop(name, None)
-        self._diverged_at.pop(name, None)
+        self._errors_by_server[name] = error_text
+        self._end_seq_by_server.pop(name, None)
+        self._diverged_seq_by_server.pop(name, None)
 
-    async def _timed_update(self, name: str, update: LogUpdate) -> float:
+    async def _apply_and_time_update(self, name: str, update: LogUpdate) -> float:
         """Apply an update and return its processor time, which excludes pages and other threads."""
         began_s = time.thread_time()
         await self._on_update(name, update)
@@ -253,28 +262,28 @@ class LogFollower:
 
     async def _on_update(self, name: str, update: LogUpdate) -> None:
         known_seq = self.history.seq
-        if self._unknown_event_error is None and name not in self._diverged_at:
+        if self._unknown_event_error is None and name not in self._diverged_seq_by_server:
             try:
-                self._read(name, update.batches)
+                self._apply_batches(name, update.batches)
             except UnknownEvent as error:
                 self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
         self.primary.try_to_connect()
-        self._ends[name] = update.end_seq
+        self._end_seq_by_server[name] = update.end_seq
         error_text = self._unknown_event_error or update.trouble
         if error_text is None:
-            self._errors.pop(name, None)
+            self._errors_by_server.pop(name, None)
         else:
-            self._errors[name] = error_text
+            self._errors_by_server[name] = error_text
         self.has_caught_up()  # under steady writes, a later caller might never find all logs level
         if update.is_all and update.end_seq >= self.history.seq and self._unknown_event_error is None:
-            self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
+            self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
-            self._config.adopt(settings_in(self.history))
-            self._on_change(self._change_after(known_seq))
-            self._applied.set()
-            self._applied.clear()
+            self._config.set_logged_settings(logged_settings_from_history(self.history))
+            self._on_change(self._history_update_since(known_seq))
+            self._events_applied.set()
+            self._events_applied.clear()
 
-    def _read(self, name: str, batches: Collection[bytes]) -> None:
+    def _apply_batches(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
         history = self.history
         for data in batches:
@@ -288,17 +297,17 @@ class LogFollower:
                     continue
             elif history.hash_of(file_stamp.last_seq) == file_stamp.hash:
                 continue
-            self._diverged_at[name] = file_stamp.first_seq
+            self._diverged_seq_by_server[name] = file_stamp.first_seq
             return
 
-    def _change_after(self, seq: int) -> HistoryUpdate:
+    def _history_update_since(self, seq: int) -> HistoryUpdate:
         history = self.history
-        rows = history.rows_after(seq)
+        rows = history.rows_changed_after(seq)
         terms = {history.term_of(row) for row in rows}
         requests = {history.decided[row] for row in rows}
         has_term_event = False
         for event_seq in range(seq + 1, history.seq + 1):
-            event = history.note(event_seq)
+            event = history.event_summary(event_seq)
             if event is not None and event.type in TERM_EVENTS and event.body:  # other applications' bodies are empty
                 terms.add(dict(event.body)["term"])
                 has_term_event = True

@@ -53,7 +53,7 @@ class LogVerifier:
         self._servers = config.servers
         self._on_result: Callable[[], None] = lambda: None
         self._results: Sequence[LogVerification] = ()
-        self._verified_s = float("-inf")
+        self._last_verified_s = float("-inf")
         self._task: asyncio.Task[None] | None = None
 
     def start(self, on_result: Callable[[], None]) -> None:
@@ -67,23 +67,23 @@ class LogVerifier:
             await asyncio.wait([self._task])
 
     @property
-    def is_proving(self) -> bool:
+    def is_verifying(self) -> bool:
         """Whether a verification is running."""
         return self._task is not None and not self._task.done()
 
-    def worst(self) -> LogVerification | None:
+    def worst_result(self) -> LogVerification | None:
         """Return the worst result across all logs, or None if there is no result yet."""
         return min(self._results, key=lambda result: _WORST_FIRST.index(result.verdict), default=None)
 
-    def renew(self, *, now: bool = False) -> None:
+    def verify_if_stale(self, *, now: bool = False) -> None:
         """Start a verification if the last result is stale or `now` is set, unless one is already running."""
-        if not self.is_proving and (now or time.monotonic() - self._verified_s > AGAIN_AFTER_S):
+        if not self.is_verifying and (now or time.monotonic() - self._last_verified_s > AGAIN_AFTER_S):
             self._task = asyncio.create_task(self._verify_all())
 
     async def _verify_all(self) -> None:
         local_servers = [server for server in self._servers if (server.data / DATA_FILE).exists()]
         self._results = [await _verify_log(server) for server in local_servers]
-        self._verified_s = time.monotonic()
+        self._last_verified_s = time.monotonic()
         self._task = None
         self._on_result()
 

@@ -30,10 +30,10 @@ class OverviewCache:
     def __init__(self, history: RequestHistory, config: ClusterConfig) -> None:
         self._history = history
         self._catalog, self._calendars = configured_catalog(config), configured_calendars(config)
-        self._seq = history.seq
-        self._frame: str | None = None
-        self._overview = lru_cache(CACHED)(self._compute)
-        self.day: Callable[[Availability, date], DayAvailability] = lru_cache(CACHED)(Availability.on)
+        self._cached_seq = history.seq
+        self._cached_frame_cursor: str | None = None
+        self._cached_overview = lru_cache(CACHED)(self._compute_overview)
+        self.day: Callable[[Availability, date], DayAvailability] = lru_cache(CACHED)(Availability.free_rooms_on)
 
     def get(self, term: str, today: date, frame: str | None = None, minute: int = 0) -> Overview:
         """Return a term's overview, which is empty if the term is not in the log yet.
@@ -41,18 +41,18 @@ class OverviewCache:
         A refresh passes the current `frame` of live updates. Without one, the overview includes every event, so that
         users see their own last action.
         """
-        if self._seq != self._history.seq and (frame is None or frame != self._frame):
-            self._overview.cache_clear()
-            self._seq, self._frame = self._history.seq, frame
-        return self._overview(term, today, minute)
+        if self._cached_seq != self._history.seq and (frame is None or frame != self._cached_frame_cursor):
+            self._cached_overview.cache_clear()
+            self._cached_seq, self._cached_frame_cursor = self._history.seq, frame
+        return self._cached_overview(term, today, minute)
 
-    def _compute(self, term: str, today: date, minute: int) -> Overview:
+    def _compute_overview(self, term: str, today: date, minute: int) -> Overview:
         if term in self._history.terms:
             return overview_of(self._history, term, today, minute)
         return empty_overview(term, Availability(self._catalog, self._calendars.get(term)), today)
 
 
-async def announce_hours(hub: LiveUpdateHub) -> None:
+async def publish_hourly_ticks(hub: LiveUpdateHub) -> None:
     """Publish `clock/` whenever an hour may have begun, until cancelled."""
     while True:
         await asyncio.sleep(_QUARTER_S - time.time() % _QUARTER_S)

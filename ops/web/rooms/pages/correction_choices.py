@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from ops.rooms.services.corrections import CorrectionBuilder
-from ops.text.placements import with_dates
+from ops.text.placements import append_date_limits
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder
@@ -43,9 +43,9 @@ def room_choices(
     """Return the choices for a kind of correction. `departing_occupants` are in the room to move or swap."""
     closures = builder.query.closures() if builder.query else []
     dates = {
-        closure.room: with_dates(translate("correct.closed"), closure.when, translate)
+        closure.room: append_date_limits(translate("correct.closed"), closure.when, translate)
         for closure in closures
-        if not closure.when.is_whole
+        if not closure.when.covers_all_times
     }
     if action == REOPEN:
         scope = builder.date_scope.times
@@ -94,7 +94,9 @@ def _swap_choices(
         return {}, {}
     current_room, offered, capacity_warnings = rooms[min(builder.parts_of(departing_occupants[0].room))], {}, {}
     for room, room_occupants in _occupants_by_room(builder, rooms).items():
-        if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(departing_occupants):
+        if rooms[room].kind == current_room.kind and _occupant_names(room_occupants) != _occupant_names(
+            departing_occupants
+        ):
             offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
             warnings = (
                 _capacity_warning(departing_occupants, rooms[room], translate),
@@ -105,7 +107,7 @@ def _swap_choices(
     return offered, capacity_warnings
 
 
-def _names(occupants: Iterable[Occupant]) -> set[str]:
+def _occupant_names(occupants: Iterable[Occupant]) -> set[str]:
     return {occupant.section.names[0] for occupant in occupants}
 
 
@@ -118,7 +120,7 @@ def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, departing_occ
     maps = (
         [current_map]
         if needs_all_week
-        else [map_builder.plan(current_map.term, hours=period.times) for period in periods] or [current_map]
+        else [map_builder.get_room_map(current_map.term, hours=period.times) for period in periods] or [current_map]
     )
     return set.intersection(*({cell.room.id for cell in room_map.cells if cell.state == FREE} for room_map in maps))
 

@@ -22,22 +22,28 @@ from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.correction_effects import applied_effects, with_alternative
+from ops.rooms.services.correction_effects import applied_effects, with_alternative_room
 from ops.rooms.services.correction_scope import CorrectionScope
 from ops.rooms.services.corrections import room_search
-from ops.rooms.services.server_requests import ignored_day_note
+from ops.rooms.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import today
-from ops.text.corrections import closures_in_words, needs_in_words, rooms_of_section, scope_of, state_in_words
+from ops.text.corrections import (
+    closures_in_words,
+    correction_times,
+    requirements_in_words,
+    section_rooms_in_words,
+    section_state_in_words,
+)
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.effects import schedule_changes_in_words, sentences_of
+from ops.text.effects import effect_sentences, schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
-from ops.text.placements import with_dates
-from ops.text.room_ranges import shortened
+from ops.text.placements import append_date_limits
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import REOPEN, CommandSender, speaker_for
-from ops.web.rooms.actions.permissions import undo_actor
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import REOPEN, CommandSender, releasing_principal
+from ops.web.rooms.actions.permissions import principal_for_undo
 from ops.web.rooms.actions.unconfirmed_corrections import (
     FIND_ROOM,
     PATH,
@@ -48,12 +54,12 @@ from ops.web.rooms.actions.unconfirmed_corrections import (
     PendingCorrection,
 )
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.date_fields import date_or_none
+from ops.web.rooms.views.date_fields import parse_date_or_none
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
-from ops.web.rooms.views.localization import event_in_words, refusal_in_words, refused_at
+from ops.web.rooms.views.localization import event_in_words, redirect_with_refusal, refusal_in_words
 from ops.web.rooms.views.selected_meeting import requested_lifecycle
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
@@ -80,50 +86,52 @@ class AffectedSectionRow(NamedTuple):
     changes: Sequence[str]
 
 
-def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
-    def pending_of(request: Request) -> PendingCorrection:
-        pending_correction, person = previews.pending.get(request.path_params["key"]), person_of(request)
+    def require_pending_correction(request: Request) -> PendingCorrection:
+        pending_correction, person = previews.pending.get(request.path_params["key"]), current_user(request)
         if pending_correction is None:
-            raise HTTPException(404, texts_in(request)("preview.expired"))
-        if person is None or not person.may_be(principal(pending_correction.command.actor)):
+            raise HTTPException(404, translations_for(request)("preview.expired"))
+        if person is None or not person.may_act_as(principal(pending_correction.command.actor)):
             raise HTTPException(403)
         return pending_correction
 
-    async def show(request: Request) -> Response:
-        pending_correction, translate = pending_of(request), texts_in(request)
-        may_undo = undo_actor(person_of(request), follower.history, pending_correction.result_seq or 0) is not None
+    async def show_preview(request: Request) -> Response:
+        pending_correction, translate = require_pending_correction(request), translations_for(request)
+        may_undo = (
+            principal_for_undo(current_user(request), follower.history, pending_correction.result_seq or 0) is not None
+        )
         if pending_correction.origin.panel_url:
-            return _meeting_preview(request, pending_correction, previews, may_undo=may_undo)
+            return _render_meeting_preview(request, pending_correction, previews, may_undo=may_undo)
         command, calendar, rows = (
             pending_correction.command,
             pending_correction.calendar,
-            list(_rows(pending_correction, translate)),
+            list(_affected_section_rows(pending_correction, translate)),
         )
         title = translate(f"preview.titles.{pending_correction.origin.kind}", subject=pending_correction.origin.subject)
-        return page(
+        return render_template(
             request,
             "rooms/correction_preview.html",
             pending=pending_correction,
             kind=pending_correction.origin.kind,
-            title=with_dates(
-                title, DatedTimes(scope_of(command._replace(since=""), calendar), (), calendar), translate
+            title=append_date_limits(
+                title, DatedTimes(correction_times(command._replace(since=""), calendar), (), calendar), translate
             ),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
             unplaced=[row for row in rows if row.lacks],
             placed=[row for row in rows if not row.lacks],
             moving=sum(bool(row.gets) for row in rows),
-            summary=list(_summary(pending_correction, rows, translate)),
+            summary=list(_summary_sentences(pending_correction, rows, translate)),
             has_effect=_has_effect(pending_correction),
             conflicts=previews.conflict_rows(request),
             may_undo=may_undo,
         )
 
-    async def confirm(request: Request) -> Response:
-        pending_correction, form, url = pending_of(request), await form_of(request), request.url.path
-        reason, person = clean_text(str(form.get("motivo", ""))), person_of(request)
+    async def confirm_correction(request: Request) -> Response:
+        pending_correction, form, url = require_pending_correction(request), await read_form(request), request.url.path
+        reason, person = clean_text(str(form.get("motivo", ""))), current_user(request)
         if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
         if pending_correction.origin.panel_url:
@@ -131,23 +139,30 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         if find_name_error(reason):
             return RedirectResponse(f"{url}?mal=motivo", 303)
         pending_correction.command = pending_correction.command._replace(reason=reason)
-        command = _chosen(pending_correction, form)
-        if not pending_correction.is_sent and (conflict := previews.overtaken(url, command, pending_correction.seq)):
+        command = _apply_form_choices(pending_correction, form)
+        if not pending_correction.is_sent and (
+            conflict := previews.redirect_if_changed_since(url, command, pending_correction.seq)
+        ):
             return conflict
-        assert person is not None, "pending_of requires a signed-in user"
+        assert person is not None, "require_pending_correction requires a signed-in user"
         sessions: UserSessions = request.state.people
         action = f"corrected a term: {pending_correction.origin.kind}"
         note = partial(
-            sessions.note, person, action, term=command.term, subject=pending_correction.origin.subject, reason=reason
+            sessions.record_in_audit_trail,
+            person,
+            action,
+            term=command.term,
+            subject=pending_correction.origin.subject,
+            reason=reason,
         )
         pending_correction.is_sent, message = True, correction_request(command)
-        answer = await sender.settle(principal(command.actor), message, note, person)
+        answer = await sender.send_admin_command(principal(command.actor), message, note, person)
         if isinstance(answer, TermChangeReply):
             pending_correction.command, pending_correction.result_seq = (
                 command,
                 answer.receipt.seq if answer.receipt else 0,
             )
-            pending_correction.ignored_today = ignored_day_note(message, answer) is not None
+            pending_correction.ignored_today = ignored_start_date_warning(message, answer) is not None
             if (
                 pending_correction.result_seq <= follower.history.seq
             ):  # otherwise the preview stays, which was applied exactly
@@ -158,22 +173,24 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending_correction.is_sent = answer is None
         conflict = (
-            previews.overtaken(url, command, pending_correction.seq) if answer and answer.code == OVERTAKEN else None
+            previews.redirect_if_changed_since(url, command, pending_correction.seq)
+            if answer and answer.code == OVERTAKEN
+            else None
         )
-        return conflict or refused_at(url, answer, texts_in(request))
+        return conflict or redirect_with_refusal(url, answer, translations_for(request))
 
-    async def preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
-        result, translate = await previews.preview(origin, command), texts_in(request)
+    async def redirect_to_preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
+        result, translate = await previews.preview(origin, command), translations_for(request)
         if not isinstance(result, Res):
             return result
-        return _impossible(request, origin, refusal_in_words(result, translate))
+        return _render_refusal_page(request, origin, refusal_in_words(result, translate))
 
-    async def undo(request: Request) -> Response:
-        seq, translate, person = request.path_params["seq"], texts_in(request), person_of(request)
+    async def preview_undo(request: Request) -> Response:
+        seq, translate, person = request.path_params["seq"], translations_for(request), current_user(request)
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
-        if (actor := undo_actor(person, follower.history, seq)) is None:
+        if (actor := principal_for_undo(person, follower.history, seq)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = translate("preview.reasons.undo", seq=str(seq))
@@ -191,45 +208,49 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
                 seq=str(later_event.seq),
                 event=event_in_words(later_event, follower, translate),
             )
-            return _impossible(request, origin, problem, later_event.seq)
-        return await preview(request, origin, command)
+            return _render_refusal_page(request, origin, problem, later_event.seq)
+        return await redirect_to_preview(request, origin, command)
 
-    async def find_room(request: Request) -> Response:
-        lifecycle, translate = requested_lifecycle(request, follower), texts_in(request)
+    async def preview_room_search(request: Request) -> Response:
+        lifecycle, translate = requested_lifecycle(request, follower), translations_for(request)
         number = lifecycle.number
-        if (actor := speaker_for(person_of(request), lifecycle)) is None:
+        if (actor := releasing_principal(current_user(request), lifecycle)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
         section = PlacementQuery(follower.history, lifecycle.term).section(number)
         if section is None or section.unplaced is None:
-            return _impossible(request, origin, translate("preview.lacks_none", section=lifecycle.called))
+            return _render_refusal_page(
+                request, origin, translate("preview.lacks_none", section=lifecycle.display_label)
+            )
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
-        base = CorrectionScope.from_now().limit(base, section.calendar)
-        return await preview(request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id)))
+        base = CorrectionScope.from_now().apply_to_command(base, section.calendar)
+        return await redirect_to_preview(
+            request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id))
+        )
 
     return [
-        Route(PATH + "/{key}", show),
-        Route(PATH + "/{key}", confirm, methods=["POST"]),
-        Route("/registro/{seq:int}/deshacer", undo),
-        Route("/solicitudes/{number:int}/aula", find_room),
+        Route(PATH + "/{key}", show_preview),
+        Route(PATH + "/{key}", confirm_correction, methods=["POST"]),
+        Route("/registro/{seq:int}/deshacer", preview_undo),
+        Route("/solicitudes/{number:int}/aula", preview_room_search),
     ]
 
 
-def _meeting_preview(
+def _render_meeting_preview(
     request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
 ) -> Response:
     """Show a correction that started from a booking's page. It concerns one booking, so sentences replace tables."""
-    origin, effects, translate = pending_correction.origin, pending_correction.sections, texts_in(request)
+    origin, effects, translate = pending_correction.origin, pending_correction.sections, translations_for(request)
     removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
-    day = date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
+    day = parse_date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
     seq = pending_correction.result_seq
-    return page(
+    return render_template(
         request,
         "rooms/meeting_preview.html",
         pending=pending_correction,
         kind=origin.kind,
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),
-        sentences=[sentence for effect in effects for sentence in sentences_of(effect, translate)],
+        sentences=[sentence for effect in effects for sentence in effect_sentences(effect, translate)],
         is_over_capacity=any(effect.over_capacity for effect in effects),
         names=[name for effect in effects if len(effect.names) > 1 for name in effect.names],
         removed_count=len(removed),
@@ -239,9 +260,13 @@ def _meeting_preview(
     )
 
 
-def _impossible(request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None) -> Response:
-    title = texts_in(request)(f"preview.titles.{origin.kind}", subject=origin.subject)
-    return page(request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict)
+def _render_refusal_page(
+    request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None
+) -> Response:
+    title = translations_for(request)(f"preview.titles.{origin.kind}", subject=origin.subject)
+    return render_template(
+        request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict
+    )
 
 
 def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
@@ -252,21 +277,21 @@ def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
     return translate("preview.whole_term")
 
 
-def _field(index: int) -> str:
+def _room_field_name(index: int) -> str:
     return f"aula-{index}"
 
 
-def _chosen(pending_correction: PendingCorrection, form: FormData) -> CorrectPlacements:
+def _apply_form_choices(pending_correction: PendingCorrection, form: FormData) -> CorrectPlacements:
     """Return the previewed correction with the user's choices: whether sections return, and alternative rooms."""
     command = pending_correction.command
     if pending_correction.origin.kind == REOPEN and not form.get("vuelven"):
         return command._replace(changes=())
     for index, section in enumerate(pending_correction.sections):
-        if room := str(form.get(_field(index), "")):
+        if room := str(form.get(_room_field_name(index), "")):
             offered = pending_correction.alternatives.get(section.key, ())
             if section.unplaced is None or all(alternative.id != room for alternative in offered):
                 raise HTTPException(400)
-            command = with_alternative(command, section, room)
+            command = with_alternative_room(command, section, room)
     return command
 
 
@@ -279,28 +304,28 @@ def _has_effect(pending_correction: PendingCorrection) -> bool:
     return bool(has_rooms or is_amended or any(pending_correction.alternatives.values()))
 
 
-def _summary(
+def _summary_sentences(
     pending_correction: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
 ) -> Iterator[Markup]:
     """Yield the sentences below the title. A section that lacks a room for any meeting counts as unplaced only."""
     if pending_correction.result_seq == 0:
-        yield translate.html("preview.unchanged")
+        yield translate.translate_html("preview.unchanged")
         return
     kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
     tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
     moving = sum(bool(row.gets) and not row.lacks for row in rows)
     if is_done:
-        yield translate.html("preview.applied")
+        yield translate.translate_html("preview.applied")
     if pending_correction.ignored_today:
-        yield translate.html("preview.ignored_today")
+        yield translate.translate_html("preview.ignored_today")
     if kind == REOPEN and rows and not is_done:
-        yield translate.html("preview.may_return", count=len(rows))
+        yield translate.translate_html("preview.may_return", count=len(rows))
     elif moving or not unplaced_count:
-        yield translate.html(f"preview.{tense}.moving", count=moving)
+        yield translate.translate_html(f"preview.{tense}.moving", count=moving)
     if unplaced_count:
-        yield translate.html(f"preview.{tense}.unplaced", count=unplaced_count)
+        yield translate.translate_html(f"preview.{tense}.unplaced", count=unplaced_count)
     if not (is_done or pending_correction.is_sent):
-        yield translate.html("preview.not_yet")
+        yield translate.translate_html("preview.not_yet")
 
 
 def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
@@ -311,28 +336,30 @@ def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
             rooms[destination] = dated_times._replace(
                 stored=dated_times.stored | rooms.get(destination, dated_times).stored
             )
-    return [with_dates(room, dated_times, translate) for room, dated_times in rooms.items()]
+    return [append_date_limits(room, dated_times, translate) for room, dated_times in rooms.items()]
 
 
-def _rows(pending_correction: PendingCorrection, translate: Translations) -> Iterator[AffectedSectionRow]:
+def _affected_section_rows(
+    pending_correction: PendingCorrection, translate: Translations
+) -> Iterator[AffectedSectionRow]:
     kind = pending_correction.origin.kind
     for index, section in enumerate(pending_correction.sections):
         key, old_section = section.key, pending_correction.before[section.key]
         old_rooms = dict.fromkeys(move.room or translate("effects.no_room") for move in section.room_changes)
-        old_text = ", ".join(old_rooms) or rooms_of_section(old_section, translate)
+        old_text = ", ".join(old_rooms) or section_rooms_in_words(old_section, translate)
         unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
         if section.unplaced is not None and not unplaced_dates:
             unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
-        small_rooms = shortened(section.over_capacity)
+        small_rooms = abbreviate_room_ids(section.over_capacity)
         yield AffectedSectionRow(
             old_section.request,
             section.name,
-            needs_in_words(section.requirements, pending_correction.calendar, translate),
-            old_text if section.requirements == old_section.fit else state_in_words(old_section, translate),
+            requirements_in_words(section.requirements, pending_correction.calendar, translate),
+            old_text if section.requirements == old_section.fit else section_state_in_words(old_section, translate),
             _new_rooms(section, translate),
             unplaced_dates,
             translate("effects.too_small", rooms=small_rooms) if small_rooms else "",
-            _field(index),
+            _room_field_name(index),
             ()
             if kind in (REOPEN, UNDO) or pending_correction.result_seq is not None
             else pending_correction.alternatives.get(key, ()),

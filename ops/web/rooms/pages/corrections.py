@@ -21,26 +21,35 @@ from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
-from ops.rooms.services.displaced_sections import return_changes
+from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.rooms.services.shared_closures import moves_before_closing
-from ops.text.corrections import needs_in_words
-from ops.text.dates import dates_in_words, range_in_words
+from ops.text.corrections import requirements_in_words
+from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import CHANGED, CLOSE, MOVE, REOPEN, SWAP, CommandSender, displayed_seq, operator_of
-from ops.web.rooms.actions.permissions import actor_for_all
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import (
+    CHANGED,
+    CLOSE,
+    MOVE,
+    REOPEN,
+    SWAP,
+    CommandSender,
+    displayed_seq,
+    operator_principal,
+)
+from ops.web.rooms.actions.permissions import principal_for_faculties
 from ops.web.rooms.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.correction_choices import room_choices
-from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
-from ops.web.rooms.views.links import url_with
-from ops.web.rooms.views.localization import refused_at
-from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, map_buildings, map_for_request
-from ops.web.rooms.views.time_input import hours_typed
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
+from ops.web.rooms.views.links import url_with_query
+from ops.web.rooms.views.localization import redirect_with_refusal
+from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, group_rooms_by_building, room_map_for_request
+from ops.web.rooms.views.time_input import parse_hours_input
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.placements import Occupant
@@ -57,17 +66,17 @@ NAMED_MAX: Final = 10
 TITLE_NAMES_MAX: Final = 3
 
 
-def routes(
+def build_routes(
     follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender, previews: CorrectionPreviews
 ) -> Sequence[BaseRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
     history = follower.history
 
-    async def choose(request: Request) -> Response:
+    async def show_correction_form(request: Request) -> Response:
         requested_map, translate, fields = (
-            map_for_request(request, map_builder),
-            texts_in(request),
+            room_map_for_request(request, map_builder),
+            translations_for(request),
             request.query_params,
         )
         action_name, selected_rooms = (
@@ -77,15 +86,15 @@ def routes(
         if action_name not in ACTS or (action_name in (MOVE, SWAP) and not selected_rooms):
             raise HTTPException(404)
         room_map, base, problem = (
-            map_builder.plan(requested_map.term),
+            map_builder.get_room_map(requested_map.term),
             CorrectPlacements("", requested_map.term, "", ""),
             "",
         )
         meeting_at = requested_map.hours if action_name == MOVE else ()
         try:
-            builder = CorrectionBuilder(history, base, _scope(fields, translate))
+            builder = CorrectionBuilder(history, base, _parse_scope(fields, translate))
         except InvalidCorrection as error:
-            builder, problem = CorrectionBuilder(history, base, form_scope(fields)), error.text(translate)
+            builder, problem = CorrectionBuilder(history, base, scope_from_form(fields)), error.text(translate)
         departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
@@ -95,16 +104,16 @@ def routes(
                     builder.move(fields["destino"], None)
             except InvalidCorrection as error:
                 problem = error.text(translate)
-        buildings, checked = map_buildings(room_map, translate), frozenset(selected_rooms)
+        buildings, checked = group_rooms_by_building(room_map, translate), frozenset(selected_rooms)
         room_titles = [
             room_view.title
             for building in buildings
             for room_view in building.rooms
             if room_view.cell.room.id in checked
         ]
-        descriptions = [(occupant.section, _describe(occupant, translate)) for occupant in departing_occupants]
+        descriptions = [(occupant.section, _describe_occupant(occupant, translate)) for occupant in departing_occupants]
         is_refused_closure = action_name == CLOSE and fields.get("rechazo") == NOT_FREE
-        return page(
+        return render_template(
             request,
             "rooms/correct.html",
             plan=room_map,
@@ -125,7 +134,7 @@ def routes(
             required_moves=_required_moves(builder, selected_rooms, fields, translate) if is_refused_closure else (),
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
-            **scope_context(fields, builder.calendar, translate),
+            **scope_template_context(fields, builder.calendar, translate),
         )
 
     def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
@@ -135,17 +144,17 @@ def routes(
         if action_name in (MOVE, SWAP):
             fields |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
         else:
-            fields |= {"elegidas": selections.keep(rooms)}
+            fields |= {"elegidas": selections.store(rooms)}
         fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", WHOLE_TERM_FIELD, *LIMITS)}
         fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
         return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
 
-    async def correct(request: Request) -> Response:
+    async def submit_correction(request: Request) -> Response:
         """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
-        form, translate = await form_of(request), texts_in(request)
-        _require_permission(person_of(request), str(form.get("accion", "")))
+        form, translate = await read_form(request), translations_for(request)
+        _require_permission(current_user(request), str(form.get("accion", "")))
         room_map = (
-            map_builder.plan(str(form.get("periodo", "")))
+            map_builder.get_room_map(str(form.get("periodo", "")))
             if str(form.get("periodo", "")) in map_builder.terms()
             else None
         )
@@ -166,47 +175,51 @@ def routes(
             return RedirectResponse(f"{url}&mal=elegida", 303)
         base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason)
         try:
-            builder = CorrectionBuilder(history, base, _scope(form, translate), seq)
-            command = _command(builder, form, rooms, translate)
+            builder = CorrectionBuilder(history, base, _parse_scope(form, translate), seq)
+            command = _build_correction(builder, form, rooms, translate)
         except InvalidCorrection as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
-        actor = actor_for_all(person_of(request), {change.faculty_id for change in command.changes})
+        actor = principal_for_faculties(current_user(request), {change.faculty_id for change in command.changes})
         if actor is None:
             raise HTTPException(403, translate("correct.not_own"))
         command = command._replace(actor=str(actor))
         if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
             refusal = {
                 "rechazo": IN_USE,
-                "detalle": _list_names([occupant.section.names[0] for occupant in occupants], translate),
+                "detalle": _format_program_names([occupant.section.names[0] for occupant in occupants], translate),
             }
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not form.get("vista"):
-            return await apply(request, command, action_name, rooms, url, seq)
+            return await apply_correction(request, command, action_name, rooms, url, seq)
         # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because a
         # form that is submitted again after Back describes another correction.
         command = command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
         if action_name == REOPEN:
-            command = command._replace(changes=return_changes(builder, rooms))
+            command = command._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
         subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
-        origin = CorrectionOrigin(action_name, subject or _subject(room_map, rooms, translate), url)
-        result = previews.overtaken(url, command, seq) or await previews.preview(origin, command)
-        return refused_at(url, result, translate) if isinstance(result, Res) else result
+        origin = CorrectionOrigin(action_name, subject or _rooms_title(room_map, rooms, translate), url)
+        result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(origin, command)
+        return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
 
-    async def apply(
+    async def apply_correction(
         request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
     ) -> Response:
         sessions: UserSessions = request.state.people
-        person, action = person_of(request), f"corrected a term: {action_name}"
+        person, action = current_user(request), f"corrected a term: {action_name}"
         assert person is not None, "checked by _require_permission"
-        note = partial(sessions.note, person, action, term=command.term, rooms=rooms, reason=command.reason)
-        answer = await sender.settle(principal(command.actor), correction_request(command), note, person)
+        note = partial(
+            sessions.record_in_audit_trail, person, action, term=command.term, rooms=rooms, reason=command.reason
+        )
+        answer = await sender.send_admin_command(principal(command.actor), correction_request(command), note, person)
         if answer is None:
-            return refused_at(f"{url}&{urlencode({'id': command.transaction_id})}", None, texts_in(request))
+            return redirect_with_refusal(
+                f"{url}&{urlencode({'id': command.transaction_id})}", None, translations_for(request)
+            )
         if isinstance(answer, Res):
-            conflict = previews.overtaken(url, command, seq) if answer.code == OVERTAKEN else None
-            return conflict or refused_at(url, answer, texts_in(request))
+            conflict = previews.redirect_if_changed_since(url, command, seq) if answer.code == OVERTAKEN else None
+            return conflict or redirect_with_refusal(url, answer, translations_for(request))
         moved = answer.changes if isinstance(answer, TermChangeReply) else ()
         shows_log = action_name == CLOSE or (action_name == MOVE and len(moved) > 1)
         if shows_log and moved and answer.receipt is not None:  # the log page lists the new room of each request
@@ -214,41 +227,43 @@ def routes(
         room = moved[0].to if moved and action_name == MOVE else rooms[0]
         return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
 
-    return [Route(PATH, choose), Route(PATH, correct, methods=["POST"])]
+    return [Route(PATH, show_correction_form), Route(PATH, submit_correction, methods=["POST"])]
 
 
 def _require_permission(person: SignedInUser | None, action_name: str) -> None:
     """Raise a 403 unless the user is an operator, or acts for a faculty and moves or swaps bookings."""
     is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.speaks_as)
-    if operator_of(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
+    if operator_principal(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
         raise HTTPException(403)
 
 
-def _scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
+def _parse_scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
     """Parse the fields in LIMITS. Raises InvalidCorrection."""
     first, last, times_text = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
-    hours = hours_typed(times_text, translate)
+    hours = parse_hours_input(times_text, translate)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
     if first and fields.get(WHOLE_TERM_FIELD):
         raise InvalidCorrection("whole_with_first", {})
-    return form_scope(fields)._replace(first=_date(first), last=_date(last), hours=hours.hours)
+    return scope_from_form(fields)._replace(
+        first=_parse_optional_date(first), last=_parse_optional_date(last), hours=hours.hours
+    )
 
 
-def _date(text: str) -> date | None:
+def _parse_optional_date(text: str) -> date | None:
     try:
         return parse_date(text) if text else None
     except InvalidDates:
         raise InvalidCorrection("date", {"text": text[:20]}) from None
 
 
-def _command(
+def _build_correction(
     builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], translate: Translations
 ) -> CorrectPlacements:
     """Build the correction for the sections that the form displayed. Raises InvalidCorrection."""
     action_name, other = form["accion"], str(form.get("elegida", ""))
     if action_name == MOVE:
-        return builder.move(rooms[0], other or None, hours_typed(str(form.get("cuando", "")), translate).hours)
+        return builder.move(rooms[0], other or None, parse_hours_input(str(form.get("cuando", "")), translate).hours)
     if action_name == SWAP:
         return builder.swap(rooms[0], other)
     return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
@@ -260,19 +275,21 @@ def _required_moves(
     """Return the text and the URL of each move that another term needs before rooms can be closed."""
     links = []
     for term, room, first, last in moves_before_closing(builder.history, builder.close(rooms, move=False)):
-        text = translate("correct.move_first", room=room, term=term, dates=range_in_words(first, last, translate))
+        text = translate("correct.move_first", room=room, term=term, dates=date_range_in_words(first, last, translate))
         query = {"periodo": term, "accion": MOVE, "aula": room, "desde": str(first), "hasta": str(last)}
-        links.append((text, url_with(PATH, query | {name: fields.get(name, "") for name in ("durante", "motivo")})))
+        links.append(
+            (text, url_with_query(PATH, query | {name: fields.get(name, "") for name in ("durante", "motivo")}))
+        )
     return links
 
 
-def _describe(occupant: Occupant, translate: Translations) -> str:
+def _describe_occupant(occupant: Occupant, translate: Translations) -> str:
     """Describe a section's meeting times and enrollment, followed by the meetings to move unless all of them do."""
-    needs = needs_in_words(occupant.section.fit, occupant.when.calendar, translate)
+    needs = requirements_in_words(occupant.section.fit, occupant.when.calendar, translate)
     return ": ".join(filter(None, (needs, dates_in_words(occupant.when, translate))))
 
 
-def _subject(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -> str:
+def _rooms_title(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -> str:
     """Name rooms for a title: by building if they are whole buildings, else by id, or by number if there are many."""
     selected_rooms = set(rooms)
     buildings = dict.fromkeys(cell.room.building for cell in room_map.cells if cell.room.id in selected_rooms)
@@ -283,7 +300,7 @@ def _subject(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -
     return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else translate("request.rooms", count=len(selected_rooms))
 
 
-def _list_names(programs: Sequence[str], translate: Translations) -> str:
+def _format_program_names(programs: Sequence[str], translate: Translations) -> str:
     """List distinct program names, truncated after NAMED_MAX: `Danza 01, Danza 02, and 3 more`."""
     names = list(dict.fromkeys(programs))
     overflow_note = [translate("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []

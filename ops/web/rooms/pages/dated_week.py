@@ -13,18 +13,18 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import fold_for_search
 from ops.rooms.services.timetable import closure_notes
-from ops.text.dates import date_in_words, range_in_words
+from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (
     SYMBOLS,
     Audience,
     Block,
-    now_classes,
-    position_classes,
-    shown_hours,
+    current_time_css_classes,
+    displayed_hour_range,
+    position_css_classes,
 )
 from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.server import page, texts_in
+from ops.web.server import render_template, translations_for
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
@@ -54,7 +54,7 @@ class Suggestion(NamedTuple):
     title: str = ""
 
 
-def week_page(
+def render_week_page(
     request: Request,
     history: RequestHistory,
     map_builder: RoomMapBuilder,
@@ -65,27 +65,27 @@ def week_page(
 
     `corrections_for` returns the corrections that the viewer may apply to a room in a term.
     """
-    translate, params = texts_in(request), request.query_params
+    translate, params = translations_for(request), request.query_params
     context = schedule_context(request, history, map_builder, audience)
     kinds = (ROOM, PROGRAM, SECTION) if audience.is_public else (ROOM, PROGRAM, SECTION, INSTRUCTOR)
     kind = next((kind for kind in kinds if params.get(kind)), None)
     if kind is None:
-        return _search_page(request, history, context)
-    name, schedule, week = params[kind], context.schedule, _week_of(context)
-    room = next((room for room in schedule.catalog.offered if kind == ROOM and room.id == name), None)
+        return _render_search_page(request, history, context)
+    name, schedule, week = params[kind], context.schedule, _week_dates(context)
+    room = next((room for room in schedule.catalog.current_rooms if kind == ROOM and room.id == name), None)
     if room is not None:
-        days, nearest_meeting = {day: schedule.in_room(room, day) for day in week}, None
+        days, nearest_meeting = {day: schedule.room_day(room, day) for day in week}, None
     else:
         days, nearest_meeting = _subject_week(history, context, kind, name, week)
 
     times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
-    hours = shown_hours(context.extent.start, context.extent.end, times)
+    hours = displayed_hour_range(context.extent.start, context.extent.end, times)
     columns = [
-        _column(context, room, day, room_day, hours)
+        _build_day_column(context, room, day, room_day, hours)
         for day, room_day in days.items()
         if day.weekday() < context.extent.days or room_day.meetings or day == context.day != context.today
     ]
-    return page(
+    return render_template(
         request,
         "rooms/dated_week.html",
         audience=audience,
@@ -94,13 +94,13 @@ def week_page(
         name=name,
         room=room,
         subject={kind: name},
-        dates=context.with_year(range_in_words(columns[0].day, columns[-1].day, translate)),
+        dates=context.with_year(date_range_in_words(columns[0].day, columns[-1].day, translate)),
         week=week,
         columns=columns,
         is_list=any(block.lanes > LANES_MAX for column in columns for block in column.blocks),
         hours=hours,
-        now_on=partial(now_classes, context.builder.now, hours=hours),
-        position=position_classes,
+        now_on=partial(current_time_css_classes, context.builder.now, hours=hours),
+        position=position_css_classes,
         symbols=SYMBOLS,
         closures=() if audience.is_public else _week_closure_notes(history, context, days),
         corrections=corrections_for(schedule.term, name) if room else (),
@@ -111,9 +111,9 @@ def week_page(
     )
 
 
-def _week_of(context: ScheduleContext) -> tuple[date, ...]:
+def _week_dates(context: ScheduleContext) -> tuple[date, ...]:
     calendar = context.schedule.calendar
-    first_weekday = 0 if calendar is None else calendar.week_one.weekday()
+    first_weekday = 0 if calendar is None else calendar.week_one_start.weekday()
     first = context.day - timedelta((context.day.weekday() - first_weekday) % 7)
     return tuple(first + timedelta(offset) for offset in range(7))
 
@@ -122,11 +122,11 @@ def _subject_week(
     history: RequestHistory, context: ScheduleContext, kind: str, name: str, week: Sequence[date]
 ) -> tuple[dict[date, RoomDay], date | None]:
     """Return the days of a course, section or instructor and, if they are empty, its nearest meeting. Raises a 404."""
-    requests = () if kind == ROOM else _requests_of(history, kind, name)
-    days = {day: RoomDay(context.schedule.of_requests(requests, day), ()) for day in week}
-    if any(context.builder.visible(room_day.meetings) for room_day in days.values()):
+    requests = () if kind == ROOM else _requests_for_subject(history, kind, name)
+    days = {day: RoomDay(context.schedule.meetings_of_requests(requests, day), ()) for day in week}
+    if any(context.builder.visible_meetings(room_day.meetings) for room_day in days.values()):
         return days, None
-    if (nearest_meeting := _nearest_meeting(history, context, requests)) is None:
+    if (nearest_meeting := _nearest_meeting_date(history, context, requests)) is None:
         raise HTTPException(404, context.builder.translate("week.none_such", name=name))
     return days, nearest_meeting
 
@@ -138,7 +138,7 @@ def _week_closure_notes(history: RequestHistory, context: ScheduleContext, days:
     return closure_notes(history, context.schedule.term, closed_rooms, context.builder.translate, min(days))
 
 
-def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:
+def _requests_for_subject(history: RequestHistory, kind: str, name: str) -> set[int]:
     """Return the requests of a course, section or instructor in every term, because a week can belong to several."""
     requests: set[int] = set()
     for term in history.terms:
@@ -150,9 +150,9 @@ def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:
     return requests
 
 
-def _nearest_meeting(history: RequestHistory, context: ScheduleContext, requests: Collection[int]) -> date | None:
+def _nearest_meeting_date(history: RequestHistory, context: ScheduleContext, requests: Collection[int]) -> date | None:
     """Return the date of the requests' next meeting or else of their last one, or None if they never meet."""
-    terms = {history.wish_of(history.rows_until(request) - 1).term for request in requests}
+    terms = {history.parameters_of(history.row_count_until(request) - 1).term for request in requests}
     days: set[date] = set()
     for term in terms:
         if calendar := history.terms[term].calendar_at(history.seq):
@@ -160,12 +160,14 @@ def _nearest_meeting(history: RequestHistory, context: ScheduleContext, requests
                 calendar.first + timedelta(offset) for offset in range((calendar.last - calendar.first).days + 1)
             )
     for day in sorted(days, key=lambda day: (day < context.day, abs(day - context.day))):
-        if context.builder.visible(context.schedule.of_requests(requests, day)):
+        if context.builder.visible_meetings(context.schedule.meetings_of_requests(requests, day)):
             return day
     return None
 
 
-def _column(context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range) -> DayColumn:
+def _build_day_column(
+    context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range
+) -> DayColumn:
     builder, calendar = context.builder, context.schedule.calendar
     blocks = builder.room_blocks(room, day, room_day, hours) if room else builder.request_blocks(room_day.meetings)
     note = ""
@@ -173,10 +175,10 @@ def _column(context: ScheduleContext, room: Room | None, day: date, room_day: Ro
         note = builder.translate("schedule.not_in_term")
     elif calendar is not None and (pause := calendar.break_on(day)):
         note = pause.name
-    return DayColumn(day, _in_lanes(blocks), note)
+    return DayColumn(day, _arrange_in_lanes(blocks), note)
 
 
-def _in_lanes(blocks: Sequence[Block]) -> list[Block]:
+def _arrange_in_lanes(blocks: Sequence[Block]) -> list[Block]:
     """Place overlapping meetings side by side. Closures and free slots stay behind them."""
     placed = list(blocks)
     groups: list[list[int]] = []
@@ -198,11 +200,11 @@ def _in_lanes(blocks: Sequence[Block]) -> list[Block]:
     return placed
 
 
-def _search_page(request: Request, history: RequestHistory, context: ScheduleContext) -> Response:
+def _render_search_page(request: Request, history: RequestHistory, context: ScheduleContext) -> Response:
     """Redirect to the schedule with the name in `de`, or list the names and titles that contain it."""
     audience, term = context.builder.audience, context.schedule.term
     text = " ".join(request.query_params.get("de", "").split())
-    rooms = sorted(context.schedule.catalog.offered, key=lambda room: name_sort_key(room.id))
+    rooms = sorted(context.schedule.catalog.current_rooms, key=lambda room: name_sort_key(room.id))
     subjects = [Suggestion(ROOM, room.id) for room in rooms]
     if text:
         courses = course_titles(history, term, with_held=not audience.is_public)
@@ -213,7 +215,7 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
     if text and not audience.is_public:
         subjects += [Suggestion(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]
 
-    def url_of(subject: Suggestion) -> str:
+    def schedule_url(subject: Suggestion) -> str:
         path = audience.day_path if subject.kind == BUILDING else audience.week_path
         return context.url(path, None, **{subject.kind: subject.name})
 
@@ -223,13 +225,13 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
     # Names such as `A-11` and `A1-1` differ only in what the search ignores.
     exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
     if exact or len(matches) == 1:
-        return RedirectResponse(url_of((exact or matches)[0]), 303)
-    return page(
+        return RedirectResponse(schedule_url((exact or matches)[0]), 303)
+    return render_template(
         request,
         "rooms/week_search.html",
         audience=audience,
         context=context,
         typed=text,
-        suggestions=[(subject, url_of(subject)) for subject in found[:SUGGESTIONS_MAX]],
+        suggestions=[(subject, schedule_url(subject)) for subject in found[:SUGGESTIONS_MAX]],
         omitted=max(len(found) - SUGGESTIONS_MAX, 0),
     )

@@ -16,24 +16,24 @@ from starlette.responses import Response
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from ops.text.dates import date_in_words
-from ops.text.meeting_times import times_in_words
-from ops.web.rooms.actions.imports import own_faculties
+from ops.text.meeting_times import time_range_in_words
+from ops.web.rooms.actions.imports import requestable_faculties
 from ops.web.rooms.pages.first_steps import first_steps
 from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
-from ops.web.rooms.views.links import clock_time
+from ops.web.rooms.views.links import format_time_input
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (
     SLOT_MINUTES_MIN,
     SYMBOLS,
     Audience,
     Block,
-    now_classes,
-    position_classes,
-    shown_hours,
+    current_time_css_classes,
+    displayed_hour_range,
+    position_css_classes,
 )
 from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.store import RequestHistory
@@ -61,10 +61,10 @@ class OtherTime(NamedTuple):
 
 
 def signed_in_audience(request: Request, config: ClusterConfig) -> Audience:
-    return Audience("/aulas", "/aulas/semana", may_book=bool(own_faculties(config, person_of(request))))
+    return Audience("/aulas", "/aulas/semana", may_book=bool(requestable_faculties(config, current_user(request))))
 
 
-def day_page(
+def render_day_page(
     request: Request,
     history: RequestHistory,
     map_builder: RoomMapBuilder,
@@ -72,19 +72,19 @@ def day_page(
     weekday: int | None = None,
 ) -> Response:
     """Render the day grid for the date and filters in the query string."""
-    translate, params = texts_in(request), request.query_params
+    translate, params = translations_for(request), request.query_params
     search = day_filter(params, translate)
     context = schedule_context(request, history, map_builder, audience, weekday)
     builder = replace(context.builder, people=search.seats, features=", ".join(search.features), sought=search.text)
     context = context._replace(builder=builder)
-    schedule, day, offered = context.schedule, context.day, context.schedule.catalog.offered
+    schedule, day, offered = context.schedule, context.day, context.schedule.catalog.current_rooms
 
     rooms, other_times = _search_rooms(request, context, search)
     pages = _paginate(rooms)
-    number = min(_page_number(params.get("pagina", "")), len(pages))
-    room_days = {room: schedule.in_room(room, day) for room in pages[number - 1]}
+    number = min(_parse_page_number(params.get("pagina", "")), len(pages))
+    room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
     times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
-    hours = shown_hours(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
+    hours = displayed_hour_range(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
     rows = [
         RoomRow(
             room,
@@ -93,28 +93,30 @@ def day_page(
         )
         for room, room_day in room_days.items()
     ]
-    unplaced = [meeting for meeting in schedule.without_room(day) if not search.text or builder.is_sought(meeting)]
-    return page(
+    unplaced = [
+        meeting for meeting in schedule.meetings_without_room(day) if not search.text or builder.matches_search(meeting)
+    ]
+    return render_template(
         request,
         "rooms/day.html",
         audience=audience,
         context=context,
-        heading=_heading(context),
+        heading=_date_heading(context),
         pause=schedule.calendar.break_on(day) if schedule.calendar else None,
         search=search,
-        free_times=[clock_time(minutes) for minutes in search.free] if search.free else ["", ""],
+        free_times=[format_time_input(minutes) for minutes in search.free] if search.free else ["", ""],
         other_times=other_times,
-        found=_found_in_words(context, search, len(rooms)),
+        found=_search_result_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
-        unplaced=[builder.meeting(meeting) for meeting in unplaced],
+        unplaced=[builder.meeting_block(meeting) for meeting in unplaced],
         hours=hours,
-        now=now_classes(builder.now, day, hours),
-        position=position_classes,
+        now=current_time_css_classes(builder.now, day, hours),
+        position=position_css_classes,
         symbols=SYMBOLS,
         can_book=builder.can_book(day),
         page_number=number,
         page_count=len(pages),
-        link=partial(_link, request, context),
+        link=partial(_day_grid_url, request, context),
         nearby_days=[day + timedelta(offset) for offset in range(-NEARBY_DAYS, NEARBY_DAYS + 1)],
         nearest_day=nearest_day(schedule.calendar, day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
@@ -123,7 +125,7 @@ def day_page(
             {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
         ),
         terms=map_builder.terms(),
-        steps=() if audience.is_public else first_steps(person_of(request), history, map_builder, schedule.term),
+        steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, schedule.term),
     )
 
 
@@ -134,25 +136,25 @@ def _search_rooms(
     rooms = _matching_rooms(context, search) if context.schedule.covers(context.day) else []
     if search.free is None:
         return rooms, ()
-    candidates = {room: context.schedule.in_room(room, context.day) for room in rooms}
+    candidates = {room: context.schedule.room_day(room, context.day) for room in rooms}
     rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
-    return rooms, () if rooms else _other_times(request, context, search.free, candidates.values())
+    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free, candidates.values())
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
     """Return the rooms that pass all filters but the free interval. The text may match a room or its meetings."""
     builder, schedule, rooms = context.builder, context.schedule, []
     kinds = builder.translate.table("rooms.kinds")
-    for room in filter(search.suits, schedule.catalog.offered):
+    for room in filter(search.matches_room, schedule.catalog.current_rooms):
         description = " ".join((room.id, room.building, kinds[room.kind], *room.labels))
         if fold_for_search(search.text) in fold_for_search(description) or any(
-            map(builder.is_sought, builder.visible(schedule.in_room(room, context.day).meetings))
+            map(builder.matches_search, builder.visible_meetings(schedule.room_day(room, context.day).meetings))
         ):
             rooms.append(room)
     return sorted(rooms, key=lambda room: (name_sort_key(room.building), room.building, name_sort_key(room.id)))
 
 
-def _other_times(
+def _nearest_free_intervals(
     request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Iterable[RoomDay]
 ) -> list[OtherTime]:
     """Return the nearest intervals of the wanted length in which some of the rooms are free."""
@@ -163,8 +165,10 @@ def _other_times(
     found = {}
     for start in sorted(starts, key=lambda start: abs(start - wanted[0])):
         if count := sum(is_free_during(times, start, start + duration) for times in busy_times):
-            url = _link(request, context, context.day, desde=clock_time(start), hasta=clock_time(start + duration))
-            found[start] = OtherTime(times_in_words(start, start + duration), count, url)
+            url = _day_grid_url(
+                request, context, context.day, desde=format_time_input(start), hasta=format_time_input(start + duration)
+            )
+            found[start] = OtherTime(time_range_in_words(start, start + duration), count, url)
         if len(found) == OTHER_TIMES_MAX:
             break
     return [found[start] for start in sorted(found)]
@@ -183,25 +187,25 @@ def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
     return pages
 
 
-def _page_number(text: str) -> int:
+def _parse_page_number(text: str) -> int:
     return max(int(text), 1) if text.isascii() and text.isdecimal() and len(text) < 6 else 1
 
 
-def _heading(context: ScheduleContext) -> str:
+def _date_heading(context: ScheduleContext) -> str:
     text = context.with_year(date_in_words(context.day, context.builder.translate, weekday=True))
     return text[0].upper() + text[1:]
 
 
-def _found_in_words(context: ScheduleContext, search: DayFilter, count: int) -> str:
+def _search_result_in_words(context: ScheduleContext, search: DayFilter, count: int) -> str:
     translate = context.builder.translate
     if not search.is_set or not context.schedule.covers(context.day):
         return ""
     if search.free is None:
-        return translate.html("schedule.found", count=count)
-    return translate.html("schedule.found_free", count=count, times=times_in_words(*search.free))
+        return translate.translate_html("schedule.found", count=count)
+    return translate.translate_html("schedule.found_free", count=count, times=time_range_in_words(*search.free))
 
 
-def _link(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:
+def _day_grid_url(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:
     """Return the URL of the grid for a date, with the same filters except for `changes`."""
     kept = set(PARAMETERS) - changes.keys()
     filters = [(name, value) for name, value in request.query_params.multi_items() if name in kept and value]

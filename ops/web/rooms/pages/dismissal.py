@@ -17,63 +17,71 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.text.dates import meetings_in_words
-from ops.web.forms import form_of
+from ops.web.forms import read_form
 from ops.web.rooms.actions.commands import CommandSender
-from ops.web.rooms.actions.permissions import actor_for, may_dismiss
+from ops.web.rooms.actions.permissions import may_dismiss, principal_for_faculty
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import refused_at
+from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.selected_meeting import requested_lifecycle
-from ops.web.server import page, site_of, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.queries.pending_decisions import NO_ROOM
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
 
-def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the form. With `?volver=hoy`, it returns to the start page instead of the request's."""
 
     def authorize(request: Request) -> tuple[RequestLifecycle, Principal]:
         lifecycle = requested_lifecycle(request, follower)
-        if (actor := actor_for(person_of(request), lifecycle.faculty_id)) is None:
+        if (actor := principal_for_faculty(current_user(request), lifecycle.faculty_id)) is None:
             raise HTTPException(403)
         return lifecycle, actor
 
-    def render(request: Request, lifecycle: RequestLifecycle, reason: str = "", error: str | None = None) -> Response:
-        when = meetings_in_words(schedule_of(follower.history, lifecycle.number).when, texts_in(request))
-        return page(
+    def render_form(
+        request: Request, lifecycle: RequestLifecycle, reason: str = "", error: str | None = None
+    ) -> Response:
+        when = meetings_in_words(schedule_of(follower.history, lifecycle.number).when, translations_for(request))
+        return render_template(
             request, "rooms/dismiss.html", 400 if error else 200, lifecycle=lifecycle, when=when, reason=reason,
             error=error, back=_return_url(request, lifecycle),
         )  # fmt: skip
 
-    async def form(request: Request) -> Response:
+    async def show_form(request: Request) -> Response:
         lifecycle, _ = authorize(request)
-        if not may_dismiss(person_of(request), follower.history, lifecycle):
+        if not may_dismiss(current_user(request), follower.history, lifecycle):
             return RedirectResponse(f"/solicitudes/{lifecycle.number}", 303)
-        return render(request, lifecycle)
+        return render_form(request, lifecycle)
 
-    async def dismiss(request: Request) -> Response:
-        (lifecycle, actor), person, translate = authorize(request), person_of(request), texts_in(request)
+    async def dismiss_denial(request: Request) -> Response:
+        (lifecycle, actor), person, translate = authorize(request), current_user(request), translations_for(request)
         assert person is not None, "this route requires a session"
         if not may_dismiss(person, follower.history, lifecycle):  # such as a form that is sent twice
             return RedirectResponse(f"/solicitudes/{lifecycle.number}", 303)
-        typed_reason = clean_text(str((await form_of(request)).get("motivo", "")))
+        typed_reason = clean_text(str((await read_form(request)).get("motivo", "")))
         reason = typed_reason or translate("dismiss.default_reason")
         if find_name_error(reason):
-            return render(request, lifecycle, reason[:500], translate("dismiss.bad_reason"))
+            return render_form(request, lifecycle, reason[:500], translate("dismiss.bad_reason"))
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), reason, dismisses=(key,))
-        note = partial(site_of(request).people.note, person, "dismissed a request", transaction=key[1], reason=reason)
-        answer = await sender.settle(actor, correction_request(command), note, person)
+        note = partial(
+            get_site_context(request).people.record_in_audit_trail,
+            person,
+            "dismissed a request",
+            transaction=key[1],
+            reason=reason,
+        )
+        answer = await sender.send_admin_command(actor, correction_request(command), note, person)
         if isinstance(answer, TermChangeReply):
             return RedirectResponse(_return_url(request, lifecycle), 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         query = "?volver=hoy" if request.query_params.get("volver") == "hoy" else ""
-        return refused_at(request.url.path + query, answer, translate)
+        return redirect_with_refusal(request.url.path + query, answer, translate)
 
     path = "/solicitudes/{number:int}/descartar"
-    return [Route(path, form), Route(path, dismiss, methods=["POST"])]
+    return [Route(path, show_form), Route(path, dismiss_denial, methods=["POST"])]
 
 
 def _return_url(request: Request, lifecycle: RequestLifecycle) -> str:

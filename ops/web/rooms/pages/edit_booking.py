@@ -15,26 +15,26 @@ from es.name_validation import TEXT_CHARS_MAX, clean_text
 from nodes.imports.cells import labels_in
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.correction_scope import InvalidCorrection
-from ops.text.dates import requested_in_words
+from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import displayed_seq, may_change
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import displayed_seq, may_amend_request
 from ops.web.rooms.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import InvalidField
-from ops.web.rooms.views.default_scope import form_scope, scope_context
+from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
 from ops.web.rooms.views.links import request_url
 from ops.web.rooms.views.localization import refusal_in_words
-from ops.web.rooms.views.selected_meeting import editor_for, requested_lifecycle
-from ops.web.rooms.views.time_input import times_typed
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.rooms.views.selected_meeting import booking_editor_for, requested_lifecycle
+from ops.web.rooms.views.time_input import parse_times_input
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import NOT_FREE
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.meeting_times import is_weekly
-from projections.rooms.domain.origin import digest
+from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import display_name, section_name
 from projections.rooms.queries.effects import booking_of
 
@@ -43,17 +43,17 @@ _USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "c
 _VALUE_CHARS_MAX: Final = 3_000
 
 
-def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
+def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
     """Return the routes of the form. A GET with values leads straight to the preview, for links that give advice."""
     history = follower.history
 
-    async def edit(request: Request) -> Response:
-        is_posted, translate = request.method == "POST", texts_in(request)
-        form = await form_of(request) if is_posted else FormData([*request.query_params.multi_items()])
+    async def edit_booking(request: Request) -> Response:
+        is_posted, translate = request.method == "POST", translations_for(request)
+        form = await read_form(request) if is_posted else FormData([*request.query_params.multi_items()])
         lifecycle = requested_lifecycle(request, follower)
-        if not may_change(person_of(request), lifecycle):
+        if not may_amend_request(current_user(request), lifecycle):
             raise HTTPException(403)
-        editor, url, seq = editor_for(request, follower, lifecycle), request_url(lifecycle.number), history.seq
+        editor, url, seq = booking_editor_for(request, follower, lifecycle), request_url(lifecycle.number), history.seq
         booking, current = editor.booking, _form_values(editor.booking, translate)
         shown_seq = max(displayed_seq(form, follower), lifecycle.number)
         shown = _form_values(booking_of(history, lifecycle.number, shown_seq), translate)
@@ -61,8 +61,8 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         # The booking form has one field for both. Until the upgrade is finished, only the title can change.
         is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
 
-        def render(errors: Mapping[str, str], problem: str = "") -> Response:
-            return page(
+        def render_form(errors: Mapping[str, str], problem: str = "") -> Response:
+            return render_template(
                 request,
                 "rooms/edit_booking.html",
                 400 if errors or problem else 200,
@@ -74,46 +74,49 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
                 problem=problem,
                 seq=seq,
                 is_for_dates=booking.calendar is not None and not is_weekly(booking.requirements.times),
-                **scope_context(form, booking.calendar, translate, booking.requirements),
+                **scope_template_context(form, booking.calendar, translate, booking.requirements),
             )
 
         if not edited:
-            return RedirectResponse(url, 303) if is_posted else render({})
+            return RedirectResponse(url, 303) if is_posted else render_form({})
         if outdated := [name for name in edited if current[name] != shown.get(name, "")]:
-            return render({name: translate("amend.outdated", value=current[name]) for name in outdated})
+            return render_form({name: translate("amend.outdated", value=current[name]) for name in outdated})
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
-            command = editor.change(form_scope(form), **_amendment_values(booking, new_name | edited, translate))
-            editor.result_of(command)  # unlike the servers' refusals, the editor's are translated
+            command = editor.build_amendment(
+                scope_from_form(form), **_amendment_values(booking, new_name | edited, translate)
+            )
+            editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated
         except InvalidField as error:
-            return render({error.name: error.message})
+            return render_form({error.name: error.message})
         except InvalidCorrection as error:
-            return render({}, error.text(translate))
+            return render_form({}, error.text(translate))
         reason = "times" if TIMES in edited else "enrollment" if ENROLLMENT in edited else "details"
         origin = CorrectionOrigin(AMEND, " / ".join(lifecycle.names), f"{url}/cambiar", url, url)
         result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")))
         if not isinstance(result, Res):
             return result
         if result.code == NOT_FREE and TIMES in edited:
-            return render({TIMES: translate("amend.no_room")})
-        return render({}, refusal_in_words(result, translate))
+            return render_form({TIMES: translate("amend.no_room")})
+        return render_form({}, refusal_in_words(result, translate))
 
     return [
-        Route(f"/solicitudes/{{number:int}}/{name}", edit, methods=["GET", "POST"]) for name in ("cambiar", "horas")
+        Route(f"/solicitudes/{{number:int}}/{name}", edit_booking, methods=["GET", "POST"])
+        for name in ("cambiar", "horas")
     ]
 
 
 def _detail_fields(booking: Booking) -> dict[str, str]:
     """Return the name of each detail that the form offers, by field."""
     others = (name for name, _ in booking.requirements.details if name not in _USUAL_DETAILS.values())
-    return _USUAL_DETAILS | {f"detalle-{digest(name)}": name for name in others}
+    return _USUAL_DETAILS | {f"detalle-{short_digest(name)}": name for name in others}
 
 
 def _form_values(booking: Booking, translate: Translations) -> dict[str, str]:
     requirements, details = booking.requirements, dict(booking.requirements.details)
     times = hours_in_words(requirements.hours, translate)
-    if requirements.weeks and len(booking.dated(booking.meetings).occurrences()) == 1:
-        times = requested_in_words(requirements.times, booking.calendar, translate)
+    if requirements.weeks and len(booking.dated_times(booking.meetings).occurrences()) == 1:
+        times = requested_times_in_words(requirements.times, booking.calendar, translate)
     return {
         NAME: display_name(booking.program, requirements),
         ENROLLMENT: str(requirements.seats or ""),
@@ -138,7 +141,7 @@ def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[st
 
 
 def _amendment_values(booking: Booking, edited: Mapping[str, str], translate: Translations) -> dict[str, Any]:
-    """Parse the edited fields to arguments of `BookingEditor.change`. Raises InvalidField."""
+    """Parse the edited fields to arguments of `BookingEditor.build_amendment`. Raises InvalidField."""
     values: dict[str, Any] = {}
     detail_fields = _detail_fields(booking)
     for field in (*detail_fields, NAME):
@@ -154,7 +157,7 @@ def _amendment_values(booking: Booking, edited: Mapping[str, str], translate: Tr
         values["seats"] = int(enrollment)
     if FEATURES in edited:
         values["needs"] = tuple(labels_in(edited[FEATURES]))
-    times = times_typed(edited.get(TIMES, ""), booking.calendar, translate)
+    times = parse_times_input(edited.get(TIMES, ""), booking.calendar, translate)
     if times.problem:
         raise InvalidField(TIMES, times.problem)
     if times.dates:

@@ -13,36 +13,36 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from ops.web.rooms.views.downloads import EXPORTS, file_of
-from ops.web.server import download, texts_in
+from ops.web.rooms.views.downloads import EXPORTS, table_download
+from ops.web.server import download_endpoint, translations_for
 
 _FOLDER: Final = Path(__file__).parents[3] / "data/examples"
 _LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
 """The names of the files in `ops/data/examples`, by their names in a URL."""
 
 
-def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig) -> Sequence[BaseRoute]:
     """Return the routes of the example files."""
 
-    def example(name: str, request: Request) -> Response:
-        translate = texts_in(request)
+    def download_example(name: str, request: Request) -> Response:
+        translate = translations_for(request)
         path = _FOLDER / f"{name}.{translate.language}.csv"
         headings, *rows = csv.reader(path.read_text(encoding="utf-8").splitlines())
         if name == "courses":
-            _name_faculties(rows, config.faculty_names())
+            _replace_faculty_ids_with_names(rows, config.faculty_names())
         typed_rows = []
         for row in rows:
             typed_rows.append([int(cell) if cell.isdecimal() else cell for cell in row])
-        return file_of(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
+        return table_download(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
 
     return [
-        Route(f"/ejemplos/{url_name}.{suffix}", download(partial(example, name)))
+        Route(f"/ejemplos/{url_name}.{suffix}", download_endpoint(partial(download_example, name)))
         for url_name, name in _LISTS.items()
         for suffix in EXPORTS
     ]
 
 
-def _name_faculties(rows: Sequence[list[str]], faculties: Mapping[int, str]) -> None:
+def _replace_faculty_ids_with_names(rows: Sequence[list[str]], faculties: Mapping[int, str]) -> None:
     """Replace the faculty id in each row's first cell with its name. The first faculty stands in for missing ones."""
     first_name = next(iter(faculties.values()), "")
     for row in rows:

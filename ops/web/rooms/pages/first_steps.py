@@ -7,8 +7,8 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.actions.commands import operator_of
-from ops.web.rooms.views.links import url_with
+from ops.web.rooms.actions.commands import operator_principal
+from ops.web.rooms.views.links import url_with_query
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
@@ -30,13 +30,13 @@ def first_steps(
 ) -> Sequence[Step]:
     """Return all steps of an open term while any of them remains. Only operators can take them."""
     is_closed = term in history.terms and history.terms[term].closed_seq is not None
-    if is_closed or operator_of(person) is None:
+    if is_closed or operator_principal(person) is None:
         return ()
     query = {"periodo": term}
     steps = [
-        Step("rooms", url_with("/periodos", query), not map_builder.has_sample_rooms(term), example="aulas"),
-        Step("dates", url_with("/periodos/fechas", query), map_builder.calendar(term) is not None),
-        Step("requests", url_with("/pedir/lista", query), has_courses(history, term), example="cursos"),
+        Step("rooms", url_with_query("/periodos", query), not map_builder.has_sample_rooms(term), example="aulas"),
+        Step("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
+        Step("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
     ]
     return () if all(step.is_done for step in steps) else steps
 
@@ -44,7 +44,7 @@ def first_steps(
 def has_courses(history: RequestHistory, term: str) -> bool:
     """Return whether a term has an imported section, or more requests than someone would make as a trial."""
     indexes = set()
-    for index, parameters in history.wishes.of_term(term):
+    for index, parameters in history.wishes.parameters_of_term(term):
         if parameters.fit is not None and parameters.fit.origin:
             return True
         indexes.add(index)

@@ -27,8 +27,8 @@ from nodes.imports.requests import RequestImport
 from nodes.imports.rooms import RoomImport
 from nodes.imports.table_detection import ALL_SHEETS
 from ops.web.rooms.actions.uploads import FileReview, Uploads
-from ops.web.rooms.views.localization import refused, sheets_in
-from ops.web.server import page, texts_in
+from ops.web.rooms.views.localization import import_error_in_words, sheet_names_from_form
+from ops.web.server import render_template, translations_for
 from projections.rooms.domain.meeting_times import DAYS
 
 FILES_MAX: Final = 20
@@ -82,7 +82,7 @@ class UploadedFile(NamedTuple):
     lacks_ends: bool = False
 
     @property
-    def duration(self) -> int | None:
+    def default_duration_minutes(self) -> int | None:
         """The minutes that the user entered for meetings without an end, if they are valid."""
         minutes = whole_number(self.options.get("duracion", "").strip())
         return minutes if minutes and minutes <= DURATION_MINUTES_MAX else None
@@ -95,29 +95,29 @@ class ColumnChooser:
     """
 
     def __init__(self, kind: FileKind, faculties: Callable[[Request], Mapping[int, str]] = lambda _: {}) -> None:
-        self._kind, self._faculties = kind, faculties
-        self._files: Uploads[UploadedFile] = Uploads(FILES_MAX)
+        self._file_kind, self._faculties = kind, faculties
+        self._uploaded_files: Uploads[UploadedFile] = Uploads(FILES_MAX)
 
-    def route(self) -> Route:
+    def build_route(self) -> Route:
         """Return the route of the page to which previews link."""
 
-        async def choose(request: Request) -> Response:
-            return await self._page(request, self._stored(request, request.path_params["key"]))
+        async def show_column_page(request: Request) -> Response:
+            return await self._render_page(request, self._require_stored_file(request, request.path_params["key"]))
 
-        return Route(self._kind.path + "/{key}/columnas", choose)
+        return Route(self._file_kind.path + "/{key}/columnas", show_column_page)
 
-    async def file_in(self, request: Request, form: FormData) -> UploadedFile | None:
+    async def read_uploaded_file(self, request: Request, form: FormData) -> UploadedFile | None:
         """Return the file that a form uploads or refers to, with the form's choices, or None if it has no file."""
         options = {name: str(value) for name, value in form.items() if name not in _FILE_FIELDS}
         upload, columns = form.get("archivo"), str(form.get("columnas", "")) or None
         if isinstance(upload, UploadFile) and upload.filename:
             data = await upload.read()
             await upload.close()
-            return UploadedFile(upload.filename, data, options, columns, sheets_in(form))
+            return UploadedFile(upload.filename, data, options, columns, sheet_names_from_form(form))
         if "guardado" not in form:
             return None
-        file = self._stored(request, str(form["guardado"]))
-        sheets = list(map(str, form.getlist("hoja"))) or sheets_in(form)
+        file = self._require_stored_file(request, str(form["guardado"]))
+        sheets = list(map(str, form.getlist("hoja"))) or sheet_names_from_form(form)
         if chosen_fields := list(map(str, form.getlist("columna"))):
             # Unchanged columns are detected again, so that sheets may differ in their order of columns.
             is_other_sheet = bool(sheets and file.sheets) and file.sheets[0] not in sheets
@@ -125,18 +125,20 @@ class ColumnChooser:
             columns = None if is_detected else ",".join(chosen_fields)
         return UploadedFile(file.name, file.data, options, columns, sheets)
 
-    def review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
+    def store_for_review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
         preselected_fields = column_list(parsed_file.columns).split(",")
         skipped_rows = parsed_file.left_out if isinstance(parsed_file, RequestImport) else ()
         lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.why)
         file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
-        key = self._files.keep(file._replace(is_detected=file.columns is None))
+        key = self._uploaded_files.store(file._replace(is_detected=file.columns is None))
         form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": ALL_SHEETS}
-        path = self._kind.path
+        path = self._file_kind.path
         return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, form if parsed_file.similar_sheets else {})
 
-    async def after_error(self, request: Request, file: UploadedFile, error: InvalidImportFile) -> Response | None:
+    async def render_correctable_error(
+        self, request: Request, file: UploadedFile, error: InvalidImportFile
+    ) -> Response | None:
         """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
         if error.columns is None:
             return None
@@ -148,26 +150,28 @@ class ColumnChooser:
             preselected_fields=error.columns.split(","), is_detected=lacks_option and file.columns is None,
             lacks_ends=lacks_ends,
         )  # fmt: skip
-        return await self._page(request, file, error)
+        return await self._render_page(request, file, error)
 
-    def _stored(self, request: Request, key: str) -> UploadedFile:
-        file = self._files.get(key)
+    def _require_stored_file(self, request: Request, key: str) -> UploadedFile:
+        file = self._uploaded_files.get(key)
         if file is None:
-            raise HTTPException(404, texts_in(request)("lists.gone"))
+            raise HTTPException(404, translations_for(request)("lists.gone"))
         return file
 
-    async def _page(self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None) -> Response:
-        translate = texts_in(request)
+    async def _render_page(
+        self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None
+    ) -> Response:
+        translate = translations_for(request)
         sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
-        outline = await run_in_threadpool(outline_of, file.data, self._kind.vocabularies, sheets)
+        outline = await run_in_threadpool(outline_of, file.data, self._file_kind.vocabularies, sheets)
         preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.titles)))
         file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
         names = dict(translate.table("lists.holds"))
         names |= {field: translate(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
-        return page(
+        return render_template(
             request, "rooms/import_columns.html", 200 if error is None else 400,
-            action=self._kind.path, key=self._files.keep(file), file=file, outline=outline,
-            choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._kind.fields}},
-            faculties=self._faculties(request), error=error and f"{file.name}: {refused(error, translate)}",
+            action=self._file_kind.path, key=self._uploaded_files.store(file), file=file, outline=outline,
+            choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._file_kind.fields}},
+            faculties=self._faculties(request), error=error and f"{file.name}: {import_error_in_words(error, translate)}",
             lacks_faculty=error is not None and error.diagnostic.code == "no_faculty",
         )  # fmt: skip

@@ -16,17 +16,17 @@ from ops.text.actors import person_in_words
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.import_undo import may_undo_import, preview_undo, send_undo
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.server import page, site_of, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.undo import UndoRefused
 
 
-def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the route of the page."""
 
-    async def undo(request: Request) -> Response:
-        person, translate, history = person_of(request), texts_in(request), follower.history
+    async def preview_or_undo_import(request: Request) -> Response:
+        person, translate, history = current_user(request), translations_for(request), follower.history
         import_id = request.path_params["import_id"]
         try:
             imported = import_changes(history, import_id)
@@ -39,14 +39,20 @@ def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) 
         if (plan := await preview_undo(config, history, imported, person)) is None:
             raise HTTPException(503, translate("import_undo.no_log"))
         if request.method == "POST":
-            note = partial(site_of(request).people.note, person, "undid an import", term=imported.term, id=import_id)
+            note = partial(
+                get_site_context(request).people.record_in_audit_trail,
+                person,
+                "undid an import",
+                term=imported.term,
+                id=import_id,
+            )
             await send_undo(sender, plan, import_id, note, person)
             return RedirectResponse(f"{request.url.path}?enviado=1", 303)
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
-        changes, stage = plan.outcome(), "preview" if plan.steps else "nothing"
+        changes, stage = plan.all_changes(), "preview" if plan.steps else "nothing"
         if "enviado" in request.query_params:
             stage = "incomplete" if plan.steps else "done"
-        return page(
+        return render_template(
             request,
             "rooms/import_undo.html",
             stage=stage,
@@ -58,4 +64,4 @@ def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) 
             faculties=history.faculties,
         )
 
-    return [Route("/importaciones/{import_id}/deshacer", undo, methods=["GET", "POST"])]
+    return [Route("/importaciones/{import_id}/deshacer", preview_or_undo_import, methods=["GET", "POST"])]

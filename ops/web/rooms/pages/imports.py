@@ -23,17 +23,23 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
 from ops.rooms.services.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
-from ops.rooms.services.term_for_import import corrected_since, term_details
+from ops.rooms.services.term_for_import import sections_corrected_since_preview, term_details
 from ops.rooms.services.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.time_zone import today
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import CommandSender, operator_of, sender_for
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import CommandSender, operator_principal, sender_for_user
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from ops.web.rooms.actions.import_sender import ImportSender
-from ops.web.rooms.actions.imports import PREVIEW_WAIT_S, ImportJob, changeable_faculties, may_replace, own_faculties
+from ops.web.rooms.actions.imports import (
+    PREVIEW_WAIT_S,
+    ImportJob,
+    changeable_faculties,
+    may_change_existing_requests,
+    requestable_faculties,
+)
 from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
@@ -42,10 +48,10 @@ from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.links import day_url
-from ops.web.rooms.views.localization import refused
+from ops.web.rooms.views.localization import import_error_in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import page, site_of, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.planning.preview import (
     ImportOptions,
 )
@@ -62,12 +68,12 @@ SENDING_PATIENCE_S: Final = 0.5
 
 def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
     """Return the names of the file's faculties for which the user may not request rooms."""
-    allowed_faculties = own_faculties(config, person)
+    allowed_faculties = requestable_faculties(config, person)
     faculty_ids = dict.fromkeys(request.faculty_id for request in job.requests)
     return [config.faculty_names()[faculty_id] for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
 
 
-def routes(
+def build_routes(
     config: ClusterConfig,
     directory: Path,
     follower: LogFollower,
@@ -77,11 +83,11 @@ def routes(
     """Return the routes of the import pages."""
     pages = _ImportPages(config, directory, follower, map_builder, uploads)
     return [
-        Route(PATH, pages.form),
-        Route(PATH, pages.upload, methods=["POST"]),
-        pages.chooser.route(),
+        Route(PATH, pages.show_upload_form),
+        Route(PATH, pages.handle_upload, methods=["POST"]),
+        pages.chooser.build_route(),
         Route(PATH + "/{key}/facultades", pages.add_faculties, methods=["POST"]),
-        Route(PATH + "/{key}", pages.preview),
+        Route(PATH + "/{key}", pages.show_preview),
         Route(PATH + "/{key}", pages.send, methods=["POST"]),
     ]
 
@@ -97,10 +103,10 @@ class _ImportPages:
     ) -> None:
         self._config, self._directory, self._follower = config, directory, follower
         self._map_builder, self._uploads = map_builder, uploads
-        self._commands = CommandSender(config, follower)
+        self._command_sender = CommandSender(config, follower)
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
-    async def form(self, request: Request, status: int = 200, **values: object) -> Response:
+    async def show_upload_form(self, request: Request, status: int = 200, **values: object) -> Response:
         term = request.query_params.get("periodo", self._map_builder.default_term)
         values = {
             "error": None, "columns": None, "sheets": (), "first_day": None, "term": term,
@@ -108,41 +114,42 @@ class _ImportPages:
         } | values  # fmt: skip
         values["files"] = await downloadable_files(request, FileStore(self._directory))
         faculties = self._faculty_choices(request)
-        return page(
+        return render_template(
             request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
         )
 
-    async def upload(self, request: Request) -> Response:
+    async def handle_upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         faculties = self._config.faculty_names()
-        fields, translate = await form_of(request, accepts_file=True), texts_in(request)
-        file = await self.chooser.file_in(request, fields)
+        fields, translate = await read_form(request, accepts_file=True), translations_for(request)
+        file = await self.chooser.read_uploaded_file(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
         term = term if term in self._map_builder.terms() else self._map_builder.default_term
         if file is None:
-            return await self.form(request, 400, error=translate("lists.no_file"))
+            return await self.show_upload_form(request, 400, error=translate("lists.no_file"))
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
-        first_day, apart = _day(str(fields.get("desde", ""))), "aparte" in fields
+        first_day, apart = _parse_optional_date(str(fields.get("desde", ""))), "aparte" in fields
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
-            return await self.form(request, 400, error=translate("imports.bad_list_name"), term=term)
+            return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
         read = partial(
             read_requests, file.data, term, faculty_id=faculty_id, columns=file.columns, sheets=file.sheets,
             apart=apart, first_day=first_day, details=term_details(self._follower.history, self._config, term),
-            duration=file.duration,
+            duration=file.default_duration_minutes,
         )  # fmt: skip
         try:
             parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
-            return await self.chooser.after_error(request, file, error) or await self.form(
-                request, 400, error=f"{file.name}: {refused(error, translate)}", columns=file.columns,
+            return await self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
+                request, 400, error=f"{file.name}: {import_error_in_words(error, translate)}", columns=file.columns,
                 sheets=file.sheets, first_day=first_day, term=term, faculty_id=faculty_id, apart=apart,
                 whole_term="todo" in fields, list_name=list_name,
             )  # fmt: skip
-        job = ImportJob(file.name, term, parsed_file, review=self.chooser.review(file, parsed_file))
+        job = ImportJob(file.name, term, parsed_file, review=self.chooser.store_for_review(file, parsed_file))
         job.whole_term, job.options = "todo" in fields, job.options._replace(list_name=list_name)
         job.file = ImportFile(
-            file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.duration)
+            file.data,
+            ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes),
         )
         if parsed_file.unknown_faculties:
             job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file, read)
@@ -150,51 +157,53 @@ class _ImportPages:
 
     async def _start_preview(self, request: Request, job: ImportJob) -> Response:
         if job.parsed_file.requests and not job.parsed_file.problems:
-            await self._refresh(job, person_of(request))
-        return RedirectResponse(f"{PATH}/{self._uploads.keep(job)}", 303)
+            await self._refresh_preview(job, current_user(request))
+        return RedirectResponse(f"{PATH}/{self._uploads.store(job)}", 303)
 
     async def add_faculties(self, request: Request) -> Response:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
-        key, person = request.path_params["key"], person_of(request)
-        job, operator = self._uploads.get(key), operator_of(person)
+        key, person = request.path_params["key"], current_user(request)
+        job, operator = self._uploads.get(key), operator_principal(person)
         if job is None or job.unknown is None:
-            raise HTTPException(404, texts_in(request)("lists.gone"))
+            raise HTTPException(404, translations_for(request)("lists.gone"))
         if person is None or operator is None:
             raise HTTPException(403)
-        confirmed_names = list(map(str, (await form_of(request)).getlist("confirmada")))
-        if not await job.unknown.add(self._commands, person, confirmed_names, request.state.people):
+        confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
+        if not await job.unknown.add_offered(self._command_sender, person, confirmed_names, request.state.people):
             return RedirectResponse(f"{PATH}/{key}", 303)
-        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.read_again)
+        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.reparse_file)
         review = job.review and job.review._replace(notes=parsed_file.notes)
         new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
         new_job.whole_term, new_job.options = job.whole_term, job.options
         return await self._start_preview(request, new_job)
 
-    async def preview(self, request: Request) -> Response:
-        job, person = self._uploads.get(request.path_params["key"]), person_of(request)
+    async def show_preview(self, request: Request) -> Response:
+        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
         if job is None:
-            raise HTTPException(404, texts_in(request)("lists.gone"))
+            raise HTTPException(404, translations_for(request)("lists.gone"))
         if job.unknown and not job.parsed_file.requests:
-            return page(request, "rooms/unknown_faculties.html", job=job, is_operator=operator_of(person) is not None)
+            return render_template(
+                request, "rooms/unknown_faculties.html", job=job, is_operator=operator_principal(person) is not None
+            )
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
-        if job.preview and not job.preview.pending and not _forbidden_faculties(job, self._config, person):
+        if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
             await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
         if job.planning is not None or job.is_sending:
-            return self._render(request, job)
-        return await site_of(request).page_workers.respond(partial(self._render, request, job))
+            return self._render_import(request, job)
+        return await get_site_context(request).page_workers.render_in_worker(partial(self._render_import, request, job))
 
     def _faculty_choices(self, request: Request) -> dict[int, str]:
-        return ordered_faculties(own_faculties(self._config, person_of(request)), self._follower.history)
+        return ordered_faculties(requestable_faculties(self._config, current_user(request)), self._follower.history)
 
-    def _render(self, request: Request, job: ImportJob) -> Response:
+    def _render_import(self, request: Request, job: ImportJob) -> Response:
         """Render an import: its progress, its preview, or its results once sending has ended."""
         if job.planning is not None or job.is_sending:
-            return page(request, "rooms/import_preview.html", job=job, is_busy=True)
-        person, rooms = person_of(request), {cell.room.id for cell in self._map_builder.plan(job.term).cells}
-        view = ImportView(job, self._config, self._follower, rooms, person, texts_in(request))
-        return page(
-            request, "rooms/import_preview.html", job=job, is_busy=False, is_operator=operator_of(person) is not None,
+            return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
+        person, rooms = current_user(request), {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
+        view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
+        return render_template(
+            request, "rooms/import_preview.html", job=job, is_busy=False, is_operator=operator_principal(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)), **view.values(),
             schedule_url=self._schedule_url(job.term),
         )  # fmt: skip
@@ -211,56 +220,62 @@ class _ImportPages:
 
     async def send(self, request: Request) -> Response:
         """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""
-        job, person = self._uploads.get(request.path_params["key"]), person_of(request)
+        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
         if job is None or job.parsed_file.problems:
-            raise HTTPException(404, texts_in(request)("lists.gone"))
+            raise HTTPException(404, translations_for(request)("lists.gone"))
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
-        fields = await form_of(request)
+        fields = await read_form(request)
         await job.wait_for_preview()
         if job.planning is not None or job.is_sending or fields.get("vista", str(job.version)) != str(job.version):
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.refused is not None  # it can continue only as a new import
         if is_interrupted or (job.submission is None and _apply_choices(job, fields, person)):
-            await self._refresh(job, person)
-        elif (job.submission is None or job.error is not None) and job.exceeded is None:
-            if self._is_outdated(job, person):
-                await self._refresh(job, person)
+            await self._refresh_preview(job, person)
+        elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
+            if self._is_preview_outdated(job, person):
+                await self._refresh_preview(job, person)
                 job.was_outdated = True
             else:
                 await self._start_sending(request, job, person)
         return RedirectResponse(request.url.path, 303)
 
-    def _is_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
+    def _is_preview_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
         """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
         preview = job.preview
-        if preview is None or not (preview.changed or preview.withdrawn) or not may_replace(person, preview):
+        if (
+            preview is None
+            or not (preview.changed_rows or preview.withdrawn_bookings)
+            or not may_change_existing_requests(person, preview)
+        ):
             return False
-        if job.options.by_faculty != (operator_of(person) is None):
+        if job.options.by_faculty != (operator_principal(person) is None):
             return True
-        return job.submission is None and bool(corrected_since(self._follower.history, preview))
+        return job.submission is None and bool(sections_corrected_since_preview(self._follower.history, preview))
 
-    async def _refresh(self, job: ImportJob, person: SignedInUser | None) -> None:
-        job.options = job.options._replace(by_faculty=operator_of(person) is None)
+    async def _refresh_preview(self, job: ImportJob, person: SignedInUser | None) -> None:
+        job.options = job.options._replace(by_faculty=operator_principal(person) is None)
         job.context = job.context._replace(faculty_ids=changeable_faculties(self._config, person))
-        await job.refresh(self._config, self._follower.history, _patience_s(job))
+        await job.refresh_preview(self._config, self._follower.history, _preview_timeout_s(job))
 
     async def _start_sending(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
-        preview, operator = job.preview, operator_of(person)
-        if preview is not None and ((preview.moves and operator is None) or not may_replace(person, preview)):
+        preview, operator = job.preview, operator_principal(person)
+        if preview is not None and (
+            (preview.moves and operator is None) or not may_change_existing_requests(person, preview)
+        ):
             raise HTTPException(403)
         sessions: UserSessions = request.state.people
-        sessions.note(person, "sent a list of requests", term=job.term, requests=len(job.requests))
+        sessions.record_in_audit_trail(person, "sent a list of requests", term=job.term, requests=len(job.requests))
         if job.submission is None:
-            own_sender = sender_for(self._config, self._follower, person)
+            own_sender = sender_for_user(self._config, self._follower, person)
             target = ImportTarget(
                 self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
             )
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
         job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
-        sending = threading.Thread(target=_send, args=(job, sender), daemon=True)
+        sending = threading.Thread(target=_send_import_job, args=(job, sender), daemon=True)
         sending.start()
         await job.store_file(FileStore(self._directory))
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
@@ -270,7 +285,7 @@ def _apply_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bo
     """Apply the choices of a form on the preview. Return whether it had any, so that a new preview is needed."""
     options = job.options
     if "planear" in fields:
-        job.options = _plan_options(options, fields, person)
+        job.options = _read_plan_options(options, fields, person)
     elif choice := fields.get("cambios"):
         replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
         job.options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
@@ -289,7 +304,7 @@ def _apply_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bo
     return True
 
 
-def _day(text: str) -> date | None:
+def _parse_optional_date(text: str) -> date | None:
     """Parse an ISO date, returning None if it is empty or invalid."""
     try:
         return date.fromisoformat(text)
@@ -297,19 +312,21 @@ def _day(text: str) -> date | None:
         return None
 
 
-def _plan_options(options: ImportOptions, fields: Mapping[str, object], person: SignedInUser | None) -> ImportOptions:
+def _read_plan_options(
+    options: ImportOptions, fields: Mapping[str, object], person: SignedInUser | None
+) -> ImportOptions:
     """Apply a form's checkboxes for planning. Only operators may move allocations."""
-    if "mover" in fields and operator_of(person) is None:
+    if "mover" in fields and operator_principal(person) is None:
         raise HTTPException(403)
     return options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
 
 
-def _patience_s(job: ImportJob) -> float:
+def _preview_timeout_s(job: ImportJob) -> float:
     """Return how long to wait for a preview before responding. Only the page for sections can show progress."""
     return PLANNING_PATIENCE_S if job.parsed_file.has_hours else PREVIEW_WAIT_S
 
 
-def _send(job: ImportJob, sender: ImportSender) -> None:
+def _send_import_job(job: ImportJob, sender: ImportSender) -> None:
     """Submit an import's requests in a background thread. Errors are stored in the job."""
     try:
         sender.run(is_unattended=False)

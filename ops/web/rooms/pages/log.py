@@ -13,24 +13,24 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
-from ops.text.actors import who_in_words
-from ops.text.dates import date_in_words, dates_in_words, range_in_words
+from ops.text.actors import actor_in_words
+from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
-from ops.text.room_ranges import shortened
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import operator_of
-from ops.web.rooms.actions.permissions import actor_for, undo_actor
+from ops.web.rooms.actions.commands import operator_principal
+from ops.web.rooms.actions.permissions import principal_for_faculty, principal_for_undo
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.pages.log_filters import LogFilters
-from ops.web.rooms.views.downloads import file_of
+from ops.web.rooms.views.downloads import table_download
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.localization import KINDS, event_in_words, release_day
-from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
-from ops.web.server import download, page, texts_in
-from ops.web.sessions import person_of
+from ops.web.rooms.views.localization import KINDS, event_in_words, release_start_day
+from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
+from ops.web.server import download_endpoint, render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.event_log import LogEvent
@@ -89,32 +89,32 @@ class RoomsAtEvent(NamedTuple):
     has_moves: bool = False
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[BaseRoute]:
     """Return the routes of the log page."""
 
-    async def log(request: Request) -> Response:
-        verifier.renew()
-        params, translate, last = request.query_params, texts_in(request), follower.history.seq
+    async def show_log_page(request: Request) -> Response:
+        verifier.verify_if_stale()
+        params, translate, last = request.query_params, translations_for(request), follower.history.seq
         filters = LogFilters(params, follower.history, translate)
-        events = filters.events(_number(params.get("antes", "")), EVENTS + 1)
-        seq = _event_number(params.get("evento", str(last)), last, translate)
-        return page(
+        events = filters.matching_events(_parse_optional_int(params.get("antes", "")), EVENTS + 1)
+        seq = _parse_event_number(params.get("evento", str(last)), last, translate)
+        return render_template(
             request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, filters=filters,
             faculties=ordered_faculties(follower.history.faculties, follower.history),
-            events=[_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
+            events=[_event_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
             day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
-            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=filters.address(PATH),
-            after=await _map_at_event(seq, follower, map_builder, translate) if seq else None,
-            proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
-            may_undo=undo_actor(person_of(request), follower.history, seq) is not None,
-            import_id=_undoable_import(request, follower, seq),
+            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=filters.url_prefix(PATH),
+            after=await _room_map_at_event(seq, follower, map_builder, translate) if seq else None,
+            proof=verifier.worst_result(), is_proving=verifier.is_verifying, verify_command=_format_verify_command(verifier),
+            may_undo=principal_for_undo(current_user(request), follower.history, seq) is not None,
+            import_id=_undoable_import_id(request, follower, seq),
         )  # fmt: skip
 
-    @download
-    def moves(request: Request) -> Response:
+    @download_endpoint
+    def download_moves(request: Request) -> Response:
         """Serve a download that lists the old and new room of each request that a correction moved."""
-        translate = texts_in(request)
-        seq = _event_number(request.query_params.get("evento", ""), follower.history.seq, translate)
+        translate = translations_for(request)
+        seq = _parse_event_number(request.query_params.get("evento", ""), follower.history.seq, translate)
         rows = [
             (
                 lifecycle.program,
@@ -127,49 +127,55 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
             )
             for revision in revisions_at(follower.history, seq)
             for room, destination, dated_times in revision.moves
-            if (lifecycle := follower.requests.story(revision.request)) is not None
+            if (lifecycle := follower.requests.lifecycle_of(revision.request)) is not None
         ]
         headings = [
             translate(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))
         ]
-        return file_of(
+        return table_download(
             f"{translate('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows]
         )
 
-    async def prove(_request: Request) -> Response:
-        verifier.renew(now=True)
+    async def start_verification(_request: Request) -> Response:
+        verifier.verify_if_stale(now=True)
         return RedirectResponse(PATH, 303)
 
-    return [Route(PATH, log), Route(f"{PATH}.{XLSX}", moves), Route(f"{PATH}/comprobar", prove, methods=["POST"])]
+    return [
+        Route(PATH, show_log_page),
+        Route(f"{PATH}.{XLSX}", download_moves),
+        Route(f"{PATH}/comprobar", start_verification, methods=["POST"]),
+    ]
 
 
-def _undoable_import(request: Request, follower: LogFollower, seq: int) -> str | None:
+def _undoable_import_id(request: Request, follower: LogFollower, seq: int) -> str | None:
     """Return the id of the import that an event belongs to, if the user may change the event's request."""
-    person, event = person_of(request), follower.log.event(seq)
-    lifecycle = follower.requests.story(event.request) if event and event.request else None
-    actor = operator_of(person) if lifecycle is None else actor_for(person, lifecycle.faculty_id)
+    person, event = current_user(request), follower.log.event(seq)
+    lifecycle = follower.requests.lifecycle_of(event.request) if event and event.request else None
+    actor = operator_principal(person) if lifecycle is None else principal_for_faculty(person, lifecycle.faculty_id)
     return None if actor is None else import_of_event(follower.history, seq)
 
 
-def _number(text: str) -> int | None:
+def _parse_optional_int(text: str) -> int | None:
     return int(text) if text.isdecimal() and len(text) < 16 else None
 
 
-def _event_number(text: str, last: int, translate: Translations) -> int:
-    seq = _number(text.strip())
+def _parse_event_number(text: str, last: int, translate: Translations) -> int:
+    seq = _parse_optional_int(text.strip())
     if seq is None or not min(1, last) <= seq <= last:
         raise HTTPException(404, translate("log.no_event", event=text[:40], last=last))
     return seq
 
 
-def _describe(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
-    who = who_in_words(follower.history, event.seq, event.actor, translate)
+def _describe_event(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
+    who = actor_in_words(follower.history, event.seq, event.actor, translate)
     return DescribedEvent(event, event_in_words(event, follower, translate), who)
 
 
-def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations) -> EventListRow:
+def _event_list_row(
+    event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations
+) -> EventListRow:
     """Describe an event and, for a correction, its first changes that match the filters."""
-    described = _describe(event, follower, translate)
+    described = _describe_event(event, follower, translate)
     if event.type != CORRECTED:
         principals = event.body.get("principals")  # of a new link or token
         return EventListRow(described, [", ".join(principals)] if principals else (), 0)
@@ -184,24 +190,24 @@ def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, trans
     return EventListRow(described, changes, len(numbers[REQUESTS_NAMED:]))
 
 
-def _verify_command(verifier: LogVerifier) -> str | None:
-    worst = verifier.worst()
+def _format_verify_command(verifier: LogVerifier) -> str | None:
+    worst = verifier.worst_result()
     return None if worst is None else pasteable_command("log verify", (worst.log,))
 
 
-async def _map_at_event(
+async def _room_map_at_event(
     seq: int, follower: LogFollower, map_builder: RoomMapBuilder, translate: Translations
 ) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
     described, digest, term = (
-        _describe(event, follower, translate),
-        await follower.hash_of(seq),
-        _term_of(event, follower),
+        _describe_event(event, follower, translate),
+        await follower.batch_hash_at(seq),
+        _term_of_event(event, follower),
     )
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
-    room_map = map_builder.plan(term, seq)
+    room_map = map_builder.get_room_map(term, seq)
     changed_rooms, sentences = _state_changes(follower, room_map, seq, translate)
 
     revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
@@ -213,8 +219,8 @@ async def _map_at_event(
     sentences += _breaks_in_words(event, translate)
     sentences += _dismissals_in_words(follower, seq, translate)
 
-    lifecycle = None if event.request is None else follower.requests.story(event.request)
-    if release_day(event, follower.history, translate):
+    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
+    if release_start_day(event, follower.history, translate):
         for effect in effects_of_event(follower.history, seq):
             changed_rooms.update(room for room, _ in effect.removed if room)
             sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, translate)]
@@ -222,9 +228,9 @@ async def _map_at_event(
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
         rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
         changed_rooms.update(rooms)
-        sentences = [translate("log.by_hour", rooms=shortened(rooms))]
+        sentences = [translate("log.by_hour", rooms=abbreviate_room_ids(rooms))]
     return RoomsAtEvent(
-        described, digest, term, buildings=map_buildings(room_map, translate), changed=changed_rooms, changes=sentences,
+        described, digest, term, buildings=group_rooms_by_building(room_map, translate), changed=changed_rooms, changes=sentences,
         has_moves=bool(moves),
     )  # fmt: skip
 
@@ -247,34 +253,34 @@ def _state_changes(
 def _dismissals_in_words(follower: LogFollower, seq: int, translate: Translations) -> Iterator[str]:
     history = follower.history
     for row, dismissed_seq in history.dismissed.items():
-        if dismissed_seq == seq and (lifecycle := follower.requests.story(history.decided[row])):
-            yield translate("log.dismissed", program=lifecycle.called)
+        if dismissed_seq == seq and (lifecycle := follower.requests.lifecycle_of(history.decided[row])):
+            yield translate("log.dismissed", program=lifecycle.display_label)
 
 
 def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
     for first, last, name in event.body.get("pauses", ()):
         yield translate(
-            "placements.break", name=name, when=range_in_words(parse_date(first), parse_date(last), translate)
+            "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
         )
 
 
 def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, translate: Translations) -> Iterator[str]:
     for revision in revisions:
-        lifecycle = follower.requests.story(revision.request)
+        lifecycle = follower.requests.lifecycle_of(revision.request)
         assert lifecycle is not None, "every revision belongs to a request"
         name = " / ".join(lifecycle.names)
         for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
             yield f"{name}: {phrase}"
         for move in revision.moves:
-            if move.to is None and move.when.is_whole:
+            if move.to is None and move.when.covers_all_times:
                 yield translate("log.given_back", program=name, room=move.room)
             else:
                 yield f"{name}: {move_in_words(move, translate)}"
 
 
-def _term_of(event: LogEvent, follower: LogFollower) -> str | None:
+def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:
     """Return the term that an event belongs to, falling back to the last term opened before it."""
-    lifecycle = None if event.request is None else follower.requests.story(event.request)
+    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
     if lifecycle is not None:
         return lifecycle.term
     if event.body.get("term") is not None:

@@ -9,7 +9,7 @@ from typing import Final
 from urllib.parse import urlencode
 
 from es.name_validation import fold_for_search
-from ops.terminal.time_zone import local
+from ops.terminal.time_zone import local_datetime
 from ops.text.translations import Translations
 from ops.web.rooms.views.localization import KINDS
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
@@ -30,22 +30,22 @@ class LogFilters:
         self.errors: dict[str, str] = {}
         terms = history.terms.values()
         self.room_names = list(dict.fromkeys(name for term in terms for name in (*term.catalog.ids, *term.former)))
-        self.room = self._read_room()
+        self.room = self._read_room_filter()
         self.day = self._read_date("fecha")
-        self._logged_on = self._read_date("registrado")
+        self._logged_date = self._read_date("registrado")
         if self.day is not None and not self._is_in_a_term(self.day):
             self.errors["fecha"] = translate("log.no_term_on", date=str(self.day))
         faculty_id = next((known for known in history.faculties if str(known) == self.values["facultad"]), None)
-        self._has_subject = (self.room, self.day, faculty_id) != (None, None, None)
+        self._has_subject_filter = (self.room, self.day, faculty_id) != (None, None, None)
         self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
         self.people = known_people(history)
-        self._person_events = self._read_person()
+        self._person_event_seqs = self._read_person_filter()
 
-    def events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
+    def matching_events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
         """Return the matching events that precede event `before`, newest first."""
         if self.errors:
             return []
-        seqs = self._logged_seqs()
+        seqs = self._seqs_on_logged_date()
         return EventLogReader(self._history).events(
             types=KINDS.get(self.values["tipo"]),
             after=seqs.start - 1,
@@ -54,7 +54,7 @@ class LogFilters:
             matches=self._is_listed,
         )
 
-    def address(self, path: str) -> str:
+    def url_prefix(self, path: str) -> str:
         """Return a URL prefix that preserves the filters, ready for more parameters."""
         query = urlencode({name: value for name, value in self.values.items() if value})
         return f"{path}?{query}&" if query else f"{path}?"
@@ -66,17 +66,17 @@ class LogFilters:
         if self.values["tipo"]:
             return True
         history = self._history
-        if (note := history.note(seq)) is not None:
+        if (note := history.event_summary(seq)) is not None:
             return note.type not in KINDS["names"]
         answer_seq = history.answered[history.subjects[seq - 1]]
-        return not (answer_seq > seq and history.note(answer_seq) is None and self._matches(answer_seq))
+        return not (answer_seq > seq and history.event_summary(answer_seq) is None and self._matches(answer_seq))
 
     def _matches(self, seq: int) -> bool:
-        if self._person_events is not None and seq not in self._person_events:
+        if self._person_event_seqs is not None and seq not in self._person_event_seqs:
             return False
-        return not self._has_subject or self.subject.matches(seq)
+        return not self._has_subject_filter or self.subject.matches(seq)
 
-    def _read_person(self) -> set[int] | None:
+    def _read_person_filter(self) -> set[int] | None:
         name = self.values["persona"]
         if not name:
             return None
@@ -85,19 +85,23 @@ class LogFilters:
             self.errors["persona"] = self._translate("log.no_person", name=name[:60])
         return seqs
 
-    def _logged_seqs(self) -> range:
+    def _seqs_on_logged_date(self) -> range:
         """Return the events that were logged on the selected date, or all events. Log time never decreases."""
         seqs = range(1, self._history.seq + 1)
-        if self._logged_on is None:
+        if self._logged_date is None:
             return seqs
 
-        def day_number(seq: int) -> int:
-            return local(self._history.ts_us(seq)).toordinal()
+        def date_ordinal_of_event(seq: int) -> int:
+            return local_datetime(self._history.ts_us(seq)).toordinal()
 
-        wanted = self._logged_on.toordinal()
-        return seqs[bisect_left(seqs, wanted, key=day_number) : bisect_left(seqs, wanted + 1, key=day_number)]
+        wanted = self._logged_date.toordinal()
+        return seqs[
+            bisect_left(seqs, wanted, key=date_ordinal_of_event) : bisect_left(
+                seqs, wanted + 1, key=date_ordinal_of_event
+            )
+        ]
 
-    def _read_room(self) -> str | None:
+    def _read_room_filter(self) -> str | None:
         text = self.values["aula"]
         if not text or text in self.room_names:
             return text or None

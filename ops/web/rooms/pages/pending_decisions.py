@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
-from ops.text.today import closure_in_words, section_in_words
+from ops.text.today import closure_in_words, section_problem_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.actions.commands import REOPEN, operator_of
-from ops.web.rooms.actions.permissions import actor_for, oversees_all
+from ops.web.rooms.actions.commands import REOPEN, operator_principal
+from ops.web.rooms.actions.permissions import is_operator_or_auditor, principal_for_faculty
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
 
@@ -44,16 +44,16 @@ class DecisionGroup(NamedTuple):
     placeable: int = 0
 
 
-def own_faculties(person: SignedInUser | None) -> set[int]:
+def user_faculty_ids(person: SignedInUser | None) -> set[int]:
     """Return the faculties to which the user's list is limited. It is empty for operators and auditors."""
-    if person is None or oversees_all(person):
+    if person is None or is_operator_or_auditor(person):
         return set()
     return {
         int(identity.name.partition("/")[0]) for identity in person.speaks_as if identity.kind in ("faculty", "program")
     }
 
 
-def decision_groups(
+def pending_decision_groups(
     overview: Overview,
     person: SignedInUser | None,
     faculty_ids: set[int],
@@ -85,7 +85,7 @@ def decision_groups(
 def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
     dismiss_url = None
-    if actor_for(person, section.faculty_id) is not None:
+    if principal_for_faculty(person, section.faculty_id) is not None:
         dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
         if section.larger is not None:
             action, url = "move", f"{url}/cambiar?inscritos={section.fit.seats}"
@@ -95,7 +95,9 @@ def _section_row(section: PendingSection, person: SignedInUser | None, translate
             action, url = "find", url if section.is_denied else f"{url}/aula"
     name = f"{section.name} ({section.fit.seats})" if section.fit.seats and section.room is None else section.name
     title = "" if section.fit.title == section.name else section.fit.title
-    return DecisionRow(name, section_in_words(section, translate), action, url, dismiss_url=dismiss_url, title=title)
+    return DecisionRow(
+        name, section_problem_in_words(section, translate), action, url, dismiss_url=dismiss_url, title=title
+    )
 
 
 def _closure_row(
@@ -103,11 +105,11 @@ def _closure_row(
 ) -> DecisionRow:
     rooms = closure.rooms
     name = ", ".join(rooms[:NAMED]) + (f" {translate('today.more', count=len(rooms) - NAMED)}" if rooms[NAMED:] else "")
-    if operator_of(person) is None:
+    if operator_principal(person) is None:
         action, url = "show", f"/aulas?{urlencode({'periodo': term, 'aula': rooms[0]})}"
     else:
         query: dict[str, object] = {"periodo": term, "accion": REOPEN, "aula": rooms}
-        if not closure.when.is_whole and (days := closure.when.occurrences()):
+        if not closure.when.covers_all_times and (days := closure.when.occurrences()):
             query |= {"desde": days[0].day, "hasta": days[-1].day}
         action, url = "reopen", f"/aulas/corregir?{urlencode(query, doseq=True)}"
     return DecisionRow(name, closure_in_words(closure, translate), action, url, len(rooms))

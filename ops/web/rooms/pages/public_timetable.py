@@ -18,11 +18,11 @@ from ops.terminal import time_zone
 from ops.web import server
 from ops.web.page_cache import ThrottledPageCache
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages.dated_week import week_page
-from ops.web.rooms.pages.day import day_page
+from ops.web.rooms.pages.dated_week import render_week_page
+from ops.web.rooms.pages.day import render_day_page
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import Audience
-from ops.web.sessions import choose_language, language_of
+from ops.web.sessions import preferred_language, set_language_cookie
 from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/horario"
@@ -39,36 +39,36 @@ _FILES: Final = {
 _View = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Response]
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the public timetable."""
     cache = ThrottledPageCache()
 
-    def view_route(path: str, view: _View) -> Route:
-        async def endpoint(request: Request) -> Response:
+    def build_cached_route(path: str, view: _View) -> Route:
+        async def serve_cached_view(request: Request) -> Response:
             status = follower.freshness()
             version = status.seq, status.is_live, time_zone.now().strftime("%F %R")
-            key = path, request.scope["query_string"], language_of(request)
+            key = path, request.scope["query_string"], preferred_language(request)
             try:
                 return await cache.get(version, key, lambda: view(request, follower.history, map_builder, VISITORS))
             except HTTPException as error:
                 return _error_page(request, error)
 
-        return Route(path, endpoint)
+        return Route(path, serve_cached_view)
 
-    async def other(request: Request) -> Response:
+    async def serve_static_or_404(request: Request) -> Response:
         folder, _, name = request.path_params["rest"].partition("/")
         if folder == "static" and name in _FILES:
             return FileResponse(_FILES[name], headers={"Cache-Control": "max-age=300"})
         return _error_page(request, HTTPException(404))
 
     return [
-        view_route(VISITORS.day_path, day_page),
-        view_route(f"{VISITORS.day_path}/", day_page),
-        view_route(VISITORS.week_path, week_page),
-        Route(f"{PATH}/idioma", choose_language, methods=["POST"]),
-        Route(PATH + "/{rest:path}", other),
+        build_cached_route(VISITORS.day_path, render_day_page),
+        build_cached_route(f"{VISITORS.day_path}/", render_day_page),
+        build_cached_route(VISITORS.week_path, render_week_page),
+        Route(f"{PATH}/idioma", set_language_cookie, methods=["POST"]),
+        Route(PATH + "/{rest:path}", serve_static_or_404),
     ]
 
 
 def _error_page(request: Request, error: HTTPException) -> Response:
-    return server.error_page(request, error, "rooms/public_error.html", audience=VISITORS)
+    return server.render_error_page(request, error, "rooms/public_error.html", audience=VISITORS)

@@ -14,25 +14,30 @@ from starlette.routing import BaseRoute, Route
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
-from ops.text.meeting_times import hours_in_words, unbroken
-from ops.text.requests import in_words, named_rooms, reason_in_words
-from ops.text.room_ranges import shortened
-from ops.text.shortfalls import blocked_rows
+from ops.text.meeting_times import hours_in_words, prevent_line_breaks
+from ops.text.requests import named_rooms, release_reason_in_words, result_reason_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.shortfalls import blocked_room_rows
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import may_change
-from ops.web.rooms.actions.permissions import may_dismiss, undo_actor
+from ops.web.rooms.actions.commands import may_amend_request
+from ops.web.rooms.actions.permissions import may_dismiss, principal_for_undo
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages.requests import PATH, list_row
-from ops.web.rooms.views.booking_advice import first_offered_day, offers, prefilled_form_url, problems
-from ops.web.rooms.views.booking_history import history_of
-from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with
+from ops.web.rooms.pages.requests import PATH, request_list_row
+from ops.web.rooms.views.booking_advice import (
+    build_remedy_offers,
+    describe_room_problems,
+    first_offered_day,
+    prefilled_form_url,
+)
+from ops.web.rooms.views.booking_history import booking_history_entries
+from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with_query
 from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
 from ops.web.rooms.views.selected_meeting import SelectedMeeting, has_ended, requested_lifecycle, selected_meeting
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
-from projections.rooms.domain.meeting_times import in_weeks
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
@@ -54,75 +59,90 @@ class SequenceArrow(NamedTuple):
     ms: float | None = None
 
 
-def routes(follower: LogFollower) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
     """Return the routes of a booking's page."""
     history = follower.history
 
-    async def show(request: Request) -> Response:
-        lifecycle, person, translate = requested_lifecycle(request, follower), person_of(request), texts_in(request)
+    async def show_request_page(request: Request) -> Response:
+        lifecycle, person, translate = (
+            requested_lifecycle(request, follower),
+            current_user(request),
+            translations_for(request),
+        )
         number, requirements = lifecycle.number, lifecycle.requirements
         selected = selected_meeting(request, follower, lifecycle)
         named_meeting = selected if request.url.path == MEETING_PATH else None
         schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
-        entries, is_changeable = history_of(history, lifecycle, translate), may_change(person, lifecycle)
+        entries, is_changeable = (
+            booking_history_entries(history, lifecycle, translate),
+            may_amend_request(person, lifecycle),
+        )
         last = entries[0].seq
-        may_undo = (is_changeable or lifecycle.is_restorable) and undo_actor(person, history, last)
-        return page(
+        may_undo = (is_changeable or lifecycle.is_restorable) and principal_for_undo(person, history, last)
+        return render_template(
             request,
             "rooms/request.html",
             lifecycle=lifecycle,
             requirements=requirements,
-            headline=_headline(lifecycle, upcoming_schedule, named_meeting, translate),
-            when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), translate),
+            headline=_request_headline(lifecycle, upcoming_schedule, named_meeting, translate),
+            when=hours_in_words(restrict_to_weeks(requirements.hours, requirements.weeks), translate),
             meets=meetings_in_words(schedule.when, translate),
             lacks_room=upcoming_schedule.unplaced is not None,
-            problems=list(problems(lifecycle, upcoming_schedule, history.terms[lifecycle.term].catalog, translate)),
+            problems=list(
+                describe_room_problems(lifecycle, upcoming_schedule, history.terms[lifecycle.term].catalog, translate)
+            ),
             selected=selected,
-            **(_meeting_values(selected, "sesiones" in request.query_params, translate) if selected else {}),
-            **_room_values(history, lifecycle, schedule, translate),
-            **explanation_values(request, lifecycle, upcoming_schedule),
+            **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
+            **_room_context(history, lifecycle, schedule, translate),
+            **explanation_context(request, lifecycle, upcoming_schedule),
             entries=entries,
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
-            arrows=list(_arrows(lifecycle, translate)),
-            hash=await follower.hash_of(last),
+            arrows=list(_sequence_diagram_arrows(lifecycle, translate)),
+            hash=await follower.batch_hash_at(last),
             may_change=is_changeable,
             may_dismiss=may_dismiss(person, history, lifecycle),
-            left_s=_left_s(request, lifecycle),
+            left_s=_seconds_left_to_answer(request, lifecycle),
         )
 
-    def explanation_values(request: Request, lifecycle: RequestLifecycle, schedule: Schedule) -> dict[str, Any]:
+    def explanation_context(request: Request, lifecycle: RequestLifecycle, schedule: Schedule) -> dict[str, Any]:
         """Return the template values that explain a request's result, and what would get it a room."""
-        person, translate, reason = person_of(request), texts_in(request), reason_of(history, lifecycle.number)
+        person, translate, reason = (
+            current_user(request),
+            translations_for(request),
+            build_explanation(history, lifecycle.number),
+        )
         shortfall = shortfall_of(history, lifecycle.number, reason, first_offered_day(history, lifecycle))
         remedies = shortfall.remedies
-        if schedule.unplaced is not None and not schedule.placements and may_change(person, lifecycle):
+        if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, lifecycle):
             remedies = other_times_for(history, lifecycle.number, today())
-        competitors = filter(None, map(follower.requests.story, shortfall.competitors))
+        competitors = filter(None, map(follower.requests.lifecycle_of, shortfall.competitors))
         original_rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
         return {
-            "why": in_words(reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar),
-            "why_ended": reason_in_words(lifecycle.ended, translate) if lifecycle.ended else "",
-            "original_rooms": shortened(original_rooms) if lifecycle.corrections or lifecycle.ended else None,
-            "competitors": [list_row(history, other, translate) for other in competitors],
-            "blocked": blocked_rows(history, lifecycle, shortfall.blocked, translate),
+            "why": result_reason_in_words(
+                reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar
+            ),
+            "why_ended": release_reason_in_words(lifecycle.ended, translate) if lifecycle.ended else "",
+            "original_rooms": abbreviate_room_ids(original_rooms) if lifecycle.corrections or lifecycle.ended else None,
+            "competitors": [request_list_row(history, other, translate) for other in competitors],
+            "blocked": blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
             "more_blocked": shortfall.more_blocked,
-            "offers": list(offers(lifecycle, remedies, person, translate)),
+            "offers": list(build_remedy_offers(lifecycle, remedies, person, translate)),
             "offer_id": uuid4(),
             "ask_again": prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
         }
 
-    return [Route(PATH + "/{number:int}", show), Route(MEETING_PATH, show)]
+    return [Route(PATH + "/{number:int}", show_request_page), Route(MEETING_PATH, show_request_page)]
 
 
-def _left_s(request: Request, lifecycle: RequestLifecycle) -> int | None:
+def _seconds_left_to_answer(request: Request, lifecycle: RequestLifecycle) -> int | None:
     """Return the seconds left to answer a proposal, or None if it is not pending or the user may not answer it."""
-    person = person_of(request)
-    if lifecycle.result != HELD or person is None or not person.may_be(principals.faculty(lifecycle.faculty_id)):
+    person = current_user(request)
+    if lifecycle.result != HELD or person is None or not person.may_act_as(principals.faculty(lifecycle.faculty_id)):
         return None
     return max(0, (lifecycle.deadline_us or 0) - time.time_ns() // 1_000) // 1_000_000
 
 
-def _meeting_values(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
+def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
     """Return the template values for the selected meeting and the list of meetings."""
     lifecycle, editor, day = selected.lifecycle, selected.editor, selected.day
     moved, cancelled = editor.moved_meetings, editor.cancelled_meetings
@@ -134,7 +154,7 @@ def _meeting_values(selected: SelectedMeeting, shows_all: bool, translate: Trans
     )
     week = {"periodo": lifecycle.term, "fecha": str(day), "aula": selected.room_id}
     return {
-        "meeting_text": unbroken(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
+        "meeting_text": prevent_line_breaks(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
         "date": date_in_words(day, translate, weekday=True),
         "former_meeting": former_meeting,
         "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(lifecycle.number, *moved_to[:2])),
@@ -146,11 +166,11 @@ def _meeting_values(selected: SelectedMeeting, shows_all: bool, translate: Trans
         "meeting_count": len(editor.meetings),
         "listed_count": len(editor.meetings) + len(cancelled),
         "day_url": day_url(lifecycle.term, day),
-        "week_url": url_with("/aulas/semana", week),
+        "week_url": url_with_query("/aulas/semana", week),
     }
 
 
-def _room_values(
+def _room_context(
     history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations
 ) -> dict[str, Any]:
     """Return the template values for a request's rooms: a row for each room, or for each building if there are many."""
@@ -163,14 +183,14 @@ def _room_values(
     return {"rooms": room_rows(placements, lifecycle.term, today(), translate), "buildings": ()}
 
 
-def _headline(
+def _request_headline(
     lifecycle: RequestLifecycle, schedule: Schedule, selected: SelectedMeeting | None, translate: Translations
 ) -> str:
     values = {"program": " / ".join(lifecycle.names), "count": len(lifecycle.rooms)}
     if selected is not None and selected.rooms and lifecycle.result == CONFIRMED:
         room_ids = [room.id for room in selected.rooms]
         rooms = named_rooms(room_ids, translate)
-        return translate("request.named_headlines.confirmed", rooms=rooms or shortened(room_ids), **values)
+        return translate("request.named_headlines.confirmed", rooms=rooms or abbreviate_room_ids(room_ids), **values)
     if lifecycle.requirements.is_cancelled:
         return translate("meeting.cancelled_headline", **values)
     lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
@@ -180,11 +200,11 @@ def _headline(
     if rooms and lifecycle.result in translate.table("request.named_headlines"):
         return translate(f"request.named_headlines.{lifecycle.result}", rooms=rooms, **values)
     if lifecycle.result == CONFIRMED and schedule.is_split:
-        return translate("request.named_headlines.confirmed", rooms=shortened(lifecycle.rooms), **values)
+        return translate("request.named_headlines.confirmed", rooms=abbreviate_room_ids(lifecycle.rooms), **values)
     return translate(f"request.headlines.{lifecycle.result}", **values)
 
 
-def _arrows(lifecycle: RequestLifecycle, translate: Translations) -> Iterator[SequenceArrow]:
+def _sequence_diagram_arrows(lifecycle: RequestLifecycle, translate: Translations) -> Iterator[SequenceArrow]:
     """Yield the protocol messages of a request for its sequence diagram."""
     texts = translate.table("messages")
     yield SequenceArrow(1, 2, texts["request"])

@@ -14,16 +14,16 @@ from starlette.routing import BaseRoute, Route
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
 from ops.text.dates import meetings_in_words
-from ops.text.placements import placements_in_words, with_dates
-from ops.text.requests import rooms_in_words
-from ops.text.room_ranges import shortened
+from ops.text.placements import append_date_limits, placements_in_words
+from ops.text.requests import room_counts_in_words
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import may_change
+from ops.web.rooms.actions.commands import may_amend_request
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.history.store import CONFIRMED, DENIED, HELD, RESULTS, RequestHistory
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
@@ -45,12 +45,12 @@ class RequestListRow(NamedTuple):
     needs_decision: bool
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the route of the list."""
     requests, history = follower.requests, follower.history
 
-    async def list_page(request: Request) -> Response:
-        params, translate, person = request.query_params, texts_in(request), person_of(request)
+    async def show_request_list(request: Request) -> Response:
+        params, translate, person = request.query_params, translations_for(request), current_user(request)
         filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
         before = params.get("antes", "")
         faculties = ordered_faculties(history.faculties, history)
@@ -64,7 +64,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         own_faculty_ids = {
             faculty_id
             for faculty_id in faculties
-            if person is not None and person.may_be(principals.faculty(faculty_id))
+            if person is not None and person.may_act_as(principals.faculty(faculty_id))
         }
         held_requests = [] if before or results else search(results=[HELD])
         unanswered = [lifecycle for lifecycle in held_requests if lifecycle.faculty_id in own_faculty_ids]
@@ -73,28 +73,30 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             *unanswered,
             *(lifecycle for lifecycle in lifecycles[:SHOWN] if lifecycle.number not in unanswered_numbers),
         ]
-        return page(
+        return render_template(
             request,
             "rooms/requests.html",
-            rows=[list_row(history, lifecycle, translate) for lifecycle in visible],
+            rows=[request_list_row(history, lifecycle, translate) for lifecycle in visible],
             filters=filters,
             faculties=faculties,
             terms=map_builder.terms(),
             results=RESULTS,
             is_filtered=any(filters.values()),
-            changeable={lifecycle.number for lifecycle in visible if may_change(person_of(request), lifecycle)},
+            changeable={
+                lifecycle.number for lifecycle in visible if may_amend_request(current_user(request), lifecycle)
+            },
             older=lifecycles[SHOWN - 1].number if len(lifecycles) > SHOWN else None,
             address=f"{PATH}?{urlencode({name: value for name, value in filters.items() if value} | {'antes': ''})}",
         )
 
-    return [Route(PATH, list_page)]
+    return [Route(PATH, show_request_list)]
 
 
 def _is_number(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < 16
 
 
-def list_row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
+def request_list_row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
     schedule = schedule_of(history, lifecycle.number, today=today())
     rooms: list[str] = []
     problem = ""
@@ -102,13 +104,13 @@ def list_row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Tr
         if schedule.is_split:
             rooms = placements_in_words(schedule.placements, None, translate)
         elif lifecycle.rooms:
-            rooms = [shortened(lifecycle.rooms) or ""]
+            rooms = [abbreviate_room_ids(lifecycle.rooms) or ""]
         if schedule.unplaced is not None:
-            problem = with_dates(translate("placements.no_room"), schedule.unplaced, translate)
+            problem = append_date_limits(translate("placements.no_room"), schedule.unplaced, translate)
     is_dismissed = history.row_of(lifecycle.number) in history.dismissed
     return RequestListRow(
         lifecycle,
-        asked=rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        asked=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
         result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,

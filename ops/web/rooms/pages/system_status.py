@@ -11,14 +11,14 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.cluster.status_polling import in_sync, label
-from ops.text.translations import Translations, moment
-from ops.web.rooms.actions.commands import operator_of
+from ops.cluster.status_polling import in_sync_server_names, process_label
+from ops.text.translations import Translations, format_date_and_time
+from ops.web.rooms.actions.commands import operator_principal
 from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.system import last_failovers, latency_cells
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 
 
 class ProcessRow(NamedTuple):
@@ -37,36 +37,40 @@ class ProcessRow(NamedTuple):
     has_log: bool = False
 
 
-def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[BaseRoute]:
     """Return the route of the system page."""
 
-    async def system(request: Request) -> Response:
-        cluster_status, translate = await status_cache.observed(), texts_in(request)
-        rows = list(_rows(cluster_status, translate))
-        return page(
+    async def show_system_page(request: Request) -> Response:
+        cluster_status, translate = await status_cache.get_status(), translations_for(request)
+        rows = list(_process_rows(cluster_status, translate))
+        return render_template(
             request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
-            summary=_summary(cluster_status.answers["servers"], follower, translate),
+            summary=_cluster_headline(cluster_status.answers["servers"], follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),
             failovers=last_failovers(follower.history, translate),
-            is_operator=operator_of(person_of(request)) is not None,
+            is_operator=operator_principal(current_user(request)) is not None,
         )  # fmt: skip
 
-    return [Route("/sistema", system)]
+    return [Route("/sistema", show_system_page)]
 
 
-def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
+def _cluster_headline(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
     active_servers = [server for server in servers if server["active"]]
     if len(active_servers) != 1:
-        return translate.html("system.nobody")
-    name, leader = active_servers[0]["name"], follower.log.leader()
-    serving_text = translate.html("system.serves", server=name)
+        return translate.translate_html("system.nobody")
+    name, leader = active_servers[0]["name"], follower.log.current_primary()
+    serving_text = translate.translate_html("system.serves", server=name)
     if leader is not None and leader.name == name:
-        serving_text = translate.html("system.serves_since", server=name, when=moment(leader.since_us))
-    return Markup(" ").join((serving_text, translate.html("system.copies", count=len(active_servers[0]["in_sync"]))))
+        serving_text = translate.translate_html(
+            "system.serves_since", server=name, when=format_date_and_time(leader.since_us)
+        )
+    return Markup(" ").join(
+        (serving_text, translate.translate_html("system.copies", count=len(active_servers[0]["in_sync"])))
+    )
 
 
-def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
+def _process_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = cluster_status.answers, cluster_status.seen_us
     yield from _server_rows(cluster_status, translate)
     if witness := answers.get("witness"):
@@ -78,7 +82,7 @@ def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[Pr
         yield ProcessRow(
             translate("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
         )
-    yield from _faculties(answers["faculties"], seen_us, translate)
+    yield from _faculty_rows(answers["faculties"], seen_us, translate)
     yield from _web_interface_rows(cluster_status, translate)
 
 
@@ -86,21 +90,21 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
     answers, seen_us = cluster_status.answers, cluster_status.seen_us
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
-    copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
+    copies = next((in_sync_server_names(answers, server) for server in servers if server["active"]), set())
     for node in servers:
         role = "serves" if node["active"] else "copies" if node["name"] in copies else "catches_up"
         role = role if node["alive"] else "silent"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(
             translate("system.server", name=node["name"]), node["alive"], translate(f"system.roles.{role}"),
-            node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
+            node["epoch"], node["seq"], lag, seen_us.get(process_label(node)), has_log=True,
         )  # fmt: skip
 
 
 def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = cluster_status.answers, cluster_status.seen_us
     for interface in answers["web_interfaces"]:
-        last_seen_us, server = seen_us.get(label(interface)), interface["follows"]
+        last_seen_us, server = seen_us.get(process_label(interface)), interface["follows"]
         if not (interface["expected"] or last_seen_us):
             continue  # a server's machine need not run one
         role = translate("system.follow", server=server) if server else translate("system.follow_nobody")
@@ -112,7 +116,7 @@ def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) 
         yield ProcessRow(name, interface["alive"], role, None, None, None, last_seen_us)
 
 
-def _faculties(
+def _faculty_rows(
     faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], translate: Translations
 ) -> Iterator[ProcessRow]:
     """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
@@ -122,7 +126,7 @@ def _faculties(
 
     alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed_server)
     for (server, epoch), group in groupby(alive, key=followed_server):
-        labels = [label(faculty) for faculty in group]
+        labels = [process_label(faculty) for faculty in group]
         role = translate("system.follow", server=server) if server else translate("system.follow_nobody")
         last_seen_us = min(seen_us[name] for name in labels)
         yield ProcessRow(
@@ -131,5 +135,11 @@ def _faculties(
     for faculty in faculties:
         if not faculty["alive"]:
             yield ProcessRow(
-                faculty["name"], False, translate("system.roles.silent"), None, None, None, seen_us.get(label(faculty))
+                faculty["name"],
+                False,
+                translate("system.roles.silent"),
+                None,
+                None,
+                None,
+                seen_us.get(process_label(faculty)),
             )

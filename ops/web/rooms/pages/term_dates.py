@@ -16,19 +16,19 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text
 from nodes.rooms.wire.schema import DatesRequest, Res
-from ops.text.dates import range_in_words
+from ops.text.dates import date_range_in_words
 from ops.text.effects import schedule_changes_in_words
-from ops.text.refusals import in_words
+from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
-from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import CommandSender, operator_of
+from ops.web.forms import read_form
+from ops.web.rooms.actions.commands import CommandSender, operator_principal
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.first_steps import first_steps
-from ops.web.rooms.views.links import BOOKING_PATH, url_with
+from ops.web.rooms.views.links import BOOKING_PATH, url_with_query
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import page, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.effects import BookingEffect
@@ -40,59 +40,68 @@ from projections.rooms.queries.effects import effects_of_event
 PATH: Final = "/periodos/fechas"
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the page that edits a term's dates."""
 
-    def term_in(request: Request) -> str:
-        if operator_of(person_of(request)) is None:
+    def require_editable_term(request: Request) -> str:
+        if operator_principal(current_user(request)) is None:
             raise HTTPException(403)
         term = request.query_params.get("periodo", map_builder.default_term)
         if term not in map_builder.terms():
-            raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
+            raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
         return term
 
-    async def show(request: Request, error: str | None = None, form_values: FormData | None = None) -> Response:
-        term, translate = term_in(request), texts_in(request)
+    async def show_dates_form(
+        request: Request, error: str | None = None, form_values: FormData | None = None
+    ) -> Response:
+        term, translate = require_editable_term(request), translations_for(request)
         calendar = map_builder.calendar(term)
         breaks = [
-            (term_break, range_in_words(term_break.first, term_break.last, translate))
+            (term_break, date_range_in_words(term_break.first, term_break.last, translate))
             for term_break in (calendar.breaks if calendar else ())
         ]
         effects = [
             (effect.name, list(schedule_changes_in_words(effect, translate)))
             for effect in _saved_effects(follower.history, request.query_params.get("evento", ""))
         ]
-        return page(
+        return render_template(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
             breaks=breaks, error=error, typed=form_values or {}, is_saved="hecho" in request.query_params and not error,
-            effects=effects, steps=first_steps(person_of(request), follower.history, map_builder, term),
-            action=url_with(PATH, {"periodo": term, "volver": _booking_url(request)}),
+            effects=effects, steps=first_steps(current_user(request), follower.history, map_builder, term),
+            action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )  # fmt: skip
 
-    async def save(request: Request) -> Response:
-        term, form, translate, person = term_in(request), await form_of(request), texts_in(request), person_of(request)
-        operator = operator_of(person)
+    async def save_dates(request: Request) -> Response:
+        term, form, translate, person = (
+            require_editable_term(request),
+            await read_form(request),
+            translations_for(request),
+            current_user(request),
+        )
+        operator = operator_principal(person)
         assert person is not None and operator is not None, "checked by term_in"
-        change = _requested_change(term, form)
+        change = _dates_request_from_form(term, form)
         try:  # The servers check this too, but explain it only in English.
             changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
         except InvalidDates as error:
-            return await show(request, _problem(error, translate), form)
+            return await show_dates_form(request, _describe_date_error(error, translate), form)
         sessions: UserSessions = request.state.people
-        answer = await sender.settle(
-            operator, change, partial(sessions.note, person, "set term dates", term=term), person
+        answer = await sender.send_admin_command(
+            operator, change, partial(sessions.record_in_audit_trail, person, "set term dates", term=term), person
         )
         if answer is None:
-            return await show(request, translate("terms.unknown"), form)
+            return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
-            refusal = in_words(answer.reason, translate) or translate.table("refused").get(answer.code or "")
-            return await show(request, refusal or translate("refused.other", code=answer.code or answer.status), form)
+            refusal = translate_refusal(answer.reason, translate) or translate.table("refused").get(answer.code or "")
+            return await show_dates_form(
+                request, refusal or translate("refused.other", code=answer.code or answer.status), form
+            )
         if booking_url := _booking_url(request):
             return RedirectResponse(booking_url, 303)
         event = {"evento": answer.receipt.seq} if answer.receipt else {}
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
-    return [Route(PATH, show), Route(PATH, save, methods=["POST"])]
+    return [Route(PATH, show_dates_form), Route(PATH, save_dates, methods=["POST"])]
 
 
 def _booking_url(request: Request) -> str:
@@ -104,11 +113,11 @@ def _booking_url(request: Request) -> str:
 def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
     """Return the effects of the event that the URL names, if it changed a term's dates."""
     seq = int(seq_text) if seq_text.isdecimal() and len(seq_text) <= len(str(history.seq)) else 0
-    note = history.note(seq) if 0 < seq <= history.seq else None
+    note = history.event_summary(seq) if 0 < seq <= history.seq else None
     return effects_of_event(history, seq) if note is not None and note.type == TermDated.__name__ else []
 
 
-def _requested_change(term: str, form: FormData) -> DatesRequest:
+def _dates_request_from_form(term: str, form: FormData) -> DatesRequest:
     """Build the request for whichever of the page's three forms was posted."""
     form_values = {name: clean_text(str(value)) for name, value in form.items()}
     change = DatesRequest(str(uuid4()), term)
@@ -120,7 +129,7 @@ def _requested_change(term: str, form: FormData) -> DatesRequest:
     return change._replace(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
 
 
-def _problem(error: InvalidDates, translate: Translations) -> str:
+def _describe_date_error(error: InvalidDates, translate: Translations) -> str:
     if isinstance(error, InvalidCalendar):
         return translate(f"term_dates.invalid.{error.code}", **error.values)
     return translate("term_dates.invalid.date")

@@ -16,18 +16,18 @@ from starlette.routing import BaseRoute, Route
 from nodes.config.cluster import ClusterConfig
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
-from ops.text.today import term_in_words
+from ops.text.today import term_position_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.commands import operator_principal
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.overviews import OverviewCache
 from ops.web.rooms.pages.first_steps import first_steps
 from ops.web.rooms.pages.new_request import bookable_faculties
-from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
+from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.views.links import free_rooms_url
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import page, site_of, texts_in
-from ops.web.sessions import person_of
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability
@@ -39,13 +39,13 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 """The query parameters that the page's own links preserve."""
 
 
-def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
 
     def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
-        params, translate = request.query_params, texts_in(request)
+        params, translate = request.query_params, translations_for(request)
         try:
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
@@ -53,7 +53,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
         if term not in map_builder.terms():
             raise HTTPException(404, translate("rooms.no_term", term=term))
-        frame = site_of(request).hub.place if REFRESH_HEADER in request.headers else None
+        frame = get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
         quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
         overview = cache.get(term, now.date(), frame, quarter)
         if day is None:
@@ -62,56 +62,58 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             raise HTTPException(404, translate("today.outside", date=str(day), term=term))
         return overview, cache.day(overview.availability, day)
 
-    async def start(request: Request) -> Response:
-        now, translate, person = time_zone.now(), texts_in(request), person_of(request)
+    async def show_start_page(request: Request) -> Response:
+        now, translate, person = time_zone.now(), translations_for(request), current_user(request)
         overview, day = select_day(request, now)
-        faculty_ids, params = own_faculties(person), request.query_params
-        number = max(_number(params.get("pagina", "")) or 1, 1)
+        faculty_ids, params = user_faculty_ids(person), request.query_params
+        number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
-        return page(
+        return render_template(
             request,
             "rooms/today.html",
             overview=overview,
             grid=day,
             free_rooms_url=free_rooms_url,
-            term_line=term_in_words(overview, translate),
+            term_line=term_position_in_words(overview, translate),
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
-            groups=list(decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, translate)),
+            groups=list(
+                pending_decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, translate)
+            ),
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,
             page_rows=PAGE_ROWS,
-            link=partial(_link, request),
+            link=partial(_current_url_with, request),
             terms=map_builder.terms(),
-            before=_neighbor(overview, day.day, -1),
-            after=_neighbor(overview, day.day, 1),
+            before=_offset_date_within_term(overview, day.day, -1),
+            after=_offset_date_within_term(overview, day.day, 1),
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],
-            weeks=_weeks_around(overview),
+            weeks=_adjacent_week_dates(overview),
             date_name=partial(date_in_words, translate=translate, weekday=True),
             may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
-            is_operator=operator_of(person) is not None,
+            is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
         )
 
-    async def free(request: Request) -> Response:
+    async def redirect_to_day_grid(request: Request) -> Response:
         """Redirect the list of free rooms of earlier releases to the day grid."""
         params = request.query_params
         overview, day = select_day(request, time_zone.now())
-        hour = _number(params.get("hora", ""))
+        hour = _parse_optional_int(params.get("hora", ""))
         if hour is None or hour not in day.total.free:
             raise HTTPException(404)
         return RedirectResponse(free_rooms_url(overview.term, day.day, hour, params.get("edificio")), 303)
 
-    return [Route(PATH, start), Route(f"{PATH}/libres", free)]
+    return [Route(PATH, show_start_page), Route(f"{PATH}/libres", redirect_to_day_grid)]
 
 
-def _weeks_around(overview: Overview) -> list[list[date]]:
+def _adjacent_week_dates(overview: Overview) -> list[list[date]]:
     """Return the dates of the previous, current and next week, or nothing if the term has no dates."""
     calendar = overview.calendar
     if calendar is None:
         return []
     current_week = calendar.week_of(overview.day.day)
-    starts = [calendar.week_one + timedelta(weeks=current_week - 1 + offset) for offset in (-1, 0, 1)]
+    starts = [calendar.week_one_start + timedelta(weeks=current_week - 1 + offset) for offset in (-1, 0, 1)]
     return [[start + timedelta(days) for days in range(7)] for start in starts]
 
 
@@ -120,18 +122,18 @@ def _date_title(translate: Translations, day: date) -> str:
     return text[0].upper() + text[1:]
 
 
-def _number(text: str) -> int | None:
+def _parse_optional_int(text: str) -> int | None:
     return int(text) if text.isascii() and text.isdecimal() and len(text) < 6 else None
 
 
-def _link(request: Request, **changes: object) -> str:
+def _current_url_with(request: Request, **changes: object) -> str:
     """Return the start page's current URL with some parameters changed. None removes a parameter."""
     params = {name: request.query_params.get(name) for name in _STATE} | changes
     query = urlencode({name: value for name, value in params.items() if value})
     return f"{PATH}?{query}" if query else PATH
 
 
-def _neighbor(overview: Overview, day: date, days: int) -> date | None:
+def _offset_date_within_term(overview: Overview, day: date, days: int) -> date | None:
     """Return the date some days later, or None if it is outside the term."""
     if not date.min < day < date.max:
         return None

@@ -8,17 +8,17 @@ from typing import NamedTuple
 from urllib.parse import urlencode
 
 from nodes.rooms import principals
-from ops.rooms.services.term_dates import calendar_of
+from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import now, today
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.shortfalls import remedy_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.views.links import request_url, url_with
+from ops.web.rooms.views.links import request_url, url_with_query
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
-from projections.rooms.domain.origin import digest
+from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -38,36 +38,36 @@ class Offer(NamedTuple):
 
 
 def first_offered_day(history: RequestHistory, lifecycle: RequestLifecycle) -> date:
-    time, calendar = now(), calendar_of(history, lifecycle.term, {})
+    time, calendar = now(), find_term_calendar(history, lifecycle.term, {})
     return first_remaining_day(lifecycle.requirements.times, calendar, time.date(), time.hour * 60 + time.minute)
 
 
 def offer_key(remedy: Remedy) -> str:
     """Identify a remedy in a form, so that exactly the rooms and times that the page showed are booked."""
-    return digest(repr(remedy))
+    return short_digest(repr(remedy))
 
 
-def offers(
+def build_remedy_offers(
     lifecycle: RequestLifecycle, remedies: Sequence[Remedy], person: SignedInUser | None, translate: Translations
 ) -> Iterator[Offer]:
-    may_book = person is not None and person.may_be(principals.program(lifecycle.faculty_id))
+    may_book = person is not None and person.may_act_as(principals.program(lifecycle.faculty_id))
     for remedy in remedies:
         text = remedy_in_words(remedy, translate)
         if remedy.kind == RemedyKind.MOVE_OTHER:
             when = hours_in_words(lifecycle.requirements.hours, translate)
             fields = {"accion": "mover", "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
-            url = url_with("/aulas/corregir", {"periodo": lifecycle.term} | fields)
+            url = url_with_query("/aulas/corregir", {"periodo": lifecycle.term} | fields)
             yield Offer(text, translate("correct.mover"), url=url if person and person.operator else "")
         elif lifecycle.result == CONFIRMED:
             when = hours_in_words(without_weeks(remedy.hours), translate)
-            url = url_with(f"{request_url(lifecycle.number)}/cambiar", {"cuando": when})
+            url = url_with_query(f"{request_url(lifecycle.number)}/cambiar", {"cuando": when})
             yield Offer(text, translate("meeting.reschedule"), url=url)
         else:
             action = translate("shortfall.book", count=len(remedy.rooms), room=remedy.rooms[0])
             yield Offer(text, action, key=offer_key(remedy) if may_book else "")
 
 
-def problems(
+def describe_room_problems(
     lifecycle: RequestLifecycle, schedule: Schedule, catalog: Catalog, translate: Translations
 ) -> Iterator[str]:
     """Yield a sentence for the remaining meetings that have no room, and for each room that is too small for them."""

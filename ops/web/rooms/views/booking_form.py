@@ -9,18 +9,18 @@ from typing import Final
 from es.name_validation import clean_text, find_name_error
 from nodes.imports.cells import labels_in
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.services.new_requests import valid_details, with_days
+from ops.rooms.services.new_requests import apply_date_range, validate_details
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words
-from ops.text.meeting_times import listed, times_in_words
+from ops.text.meeting_times import join_with_and, time_range_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, date_in_term, time_range
-from ops.web.rooms.views.links import clock_time
-from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms, why_none_suits
+from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, parse_date_in_term, parse_time_range
+from ops.web.rooms.views.links import format_time_input
+from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Room
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import resolve_dates, span_on
 from projections.rooms.domain.requirements import Requirements
@@ -52,7 +52,7 @@ class BookingForm:
         self, values: Mapping[str, str], faculty_id: int, availability: Availability, translate: Translations
     ) -> None:
         assert availability.calendar is not None
-        self._values, self._faculty_id, self._translate = values, faculty_id, translate
+        self._form_values, self._faculty_id, self._translate = values, faculty_id, translate
         self._availability, self.calendar = availability, availability.calendar
         self.errors: dict[str, str] = {}
         self.room = self._chosen_room()
@@ -60,9 +60,11 @@ class BookingForm:
         self.free_rooms: Sequence[Room] = ()
         self._requirements = Requirements()
         self._skipped_days: list[date] = []
-        self._check_texts()
+        self._validate_text_fields()
         try:
-            self._requirements = self._read_times()._replace(seats=self._read_people(), needs=self._read_features())
+            self._requirements = self._read_times()._replace(
+                seats=self._read_attendee_count(), needs=self._read_features()
+            )
         except InvalidField as error:
             self.errors[error.name] = error.message
             return
@@ -77,12 +79,19 @@ class BookingForm:
     def request(self, term: str) -> ProgramRequest:
         """Return the request for the chosen room. The form must have no errors."""
         assert self.room is not None
-        title = clean_text(self._values["titulo"])
-        details = valid_details([("title", title), ("contact", self._values["contacto"])])
+        title = clean_text(self._form_values["titulo"])
+        details = validate_details([("title", title), ("contact", self._form_values["contacto"])])
         requirements = self._requirements._replace(details=tuple(pair for pair in details if pair[1]))
         labs = int(self.room.kind == LAB)
         return ProgramRequest(
-            title, 1 - labs, labs, term, self._values["id"], fit=requirements, planned=self.room.id, planned_only=True
+            title,
+            1 - labs,
+            labs,
+            term,
+            self._form_values["id"],
+            fit=requirements,
+            planned=self.room.id,
+            planned_only=True,
         )
 
     def when_in_words(self) -> str:
@@ -91,7 +100,7 @@ class BookingForm:
         days = [date_in_words(meeting.day, self._translate) for meeting in self.meetings]
         return self._translate("book.series", count=len(days), first=days[0], last=days[-1])
 
-    def notes(self) -> list[str]:
+    def date_notes(self) -> list[str]:
         """Return what the user may have overlooked about the dates."""
         translate, notes = self._translate, list[str]()
         if not self.meetings:
@@ -106,7 +115,7 @@ class BookingForm:
     def skipped_dates(self) -> str:
         """List the dates that a repetition leaves out because they are in a break."""
         days = [date_in_words(day, self._translate) for day in self._skipped_days]
-        return listed(days, self._translate) if days else ""
+        return join_with_and(days, self._translate) if days else ""
 
     def free_until(self) -> int | None:
         """Return when the chosen room is next in use on the day of a single meeting, in minutes since midnight."""
@@ -128,59 +137,63 @@ class BookingForm:
             for times in candidates:
                 spans = (span_on(meeting.day, *times, self.calendar) for meeting in self.meetings)
                 if self._rooms_free_during(Times.of_spans(spans)):
-                    suggestions.append(("-".join(map(clock_time, times)), times_in_words(*times)))
+                    suggestions.append(("-".join(map(format_time_input, times)), time_range_in_words(*times)))
                     break
         return suggestions
 
-    def why_none_suits(self) -> str:
-        return why_none_suits(self._availability.catalog, self._requirements, self._faculty_id, self._translate)
+    def why_no_room_suits(self) -> str:
+        return why_no_room_suits(self._availability.catalog, self._requirements, self._faculty_id, self._translate)
 
     def _rooms_free_during(self, times: Times) -> list[Room]:
         catalog = self._availability.catalog
-        free = self._availability.free_during(times) & catalog.open_to(self._faculty_id)
+        free = self._availability.free_during(times) & catalog.rooms_open_to(self._faculty_id)
         return suitable_rooms(catalog, free, self._requirements)
 
     def _chosen_room(self) -> Room | None:
-        name, rooms = self._values["aula"], self._availability.catalog.offered
+        name, rooms = self._form_values["aula"], self._availability.catalog.current_rooms
         matches = [room for room in rooms if room.id == name]
-        matches = matches or [room for room in rooms if spelling(room.id) == spelling(name)]
+        matches = matches or [room for room in rooms if normalize_name(room.id) == normalize_name(name)]
         if name and len(matches) == 1:
             return matches[0]
-        self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
+        self.errors["aula"] = self._translate(
+            "book.wrong.no_such_room" if name else "book.wrong.no_room", room=name
+        )
         return None
 
-    def _check_texts(self) -> None:
-        title, contact = self._values["titulo"], self._values["contacto"]
+    def _validate_text_fields(self) -> None:
+        title, contact = self._form_values["titulo"], self._form_values["contacto"]
         if find_name_error(clean_text(title)):
             self.errors["titulo"] = self._translate("book.wrong.title")
             return
         try:
-            valid_details([("title", title), ("contact", contact)])
+            validate_details([("title", title), ("contact", contact)])
         except ValueError:
             self.errors["contacto"] = self._translate("book.wrong.contact")
 
-    def _read_people(self) -> int:
-        text = self._values["personas"] or "0"
+    def _read_attendee_count(self) -> int:
+        text = self._form_values["personas"] or "0"
         if not (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= SEATS_MAX):
             raise InvalidField("personas", self._translate("amend.bad_enrollment", most=SEATS_MAX))
         return int(text)
 
     def _read_features(self) -> tuple[str, ...]:
-        features = tuple(labels_in(self._values["necesita"]))
+        features = tuple(labels_in(self._form_values["necesita"]))
         if len(features) > LABELS_ASKED_MAX:
             raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
         return features
 
     def _read_times(self) -> Requirements:
-        values, calendar, translate = self._values, self.calendar, self._translate
-        first = date_in_term("fecha", values["fecha"], calendar, translate)
-        start, end = time_range(values["desde"], values["hasta"], translate)
+        values, calendar, translate = self._form_values, self.calendar, self._translate
+        first = parse_date_in_term("fecha", values["fecha"], calendar, translate)
+        start, end = parse_time_range(values["desde"], values["hasta"], translate)
         repetition = values["repetir"]
         if not repetition:
-            return with_days(Requirements(dates=((str(first), start, end),)), calendar)
+            return apply_date_range(Requirements(dates=((str(first), start, end),)), calendar)
         if repetition not in REPETITIONS:
             raise InvalidField("repetir", translate("book.wrong.repetition"))
-        last = date_in_term("ultimo", values["ultimo"], calendar, translate) if values["ultimo"] else calendar.last
+        last = (
+            parse_date_in_term("ultimo", values["ultimo"], calendar, translate) if values["ultimo"] else calendar.last
+        )
         if last < first:
             raise InvalidField("ultimo", translate("single_date.reversed", first=first, last=last))
         days = _repeated_days(first, last, repetition)
@@ -189,10 +202,10 @@ class BookingForm:
         if not class_days:
             raise InvalidField("fecha", translate("book.wrong.no_meeting"))
         if repetition == BIWEEKLY or len(class_days) == 1:
-            return with_days(Requirements(dates=tuple((str(day), start, end) for day in class_days)), calendar)
+            return apply_date_range(Requirements(dates=tuple((str(day), start, end) for day in class_days)), calendar)
         midnights = {day.weekday() * SLOTS_A_DAY for day in days}
         hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)
-        return with_days(Requirements(hours=hours), calendar, first, last)
+        return apply_date_range(Requirements(hours=hours), calendar, first, last)
 
 
 def _repeated_days(first: date, last: date, repetition: str) -> list[date]:

@@ -22,14 +22,14 @@ class InvalidField(Exception):
         self.name, self.message = name, message
 
 
-def date_or_none(text: str) -> date | None:
+def parse_date_or_none(text: str) -> date | None:
     try:
         return parse_date(text)
     except InvalidDates:
         return None
 
 
-def minutes_or_none(text: str) -> int | None:
+def parse_minutes_or_none(text: str) -> int | None:
     """Parse a time such as `14:30` to minutes since midnight."""
     match = _TIME.fullmatch(text)
     if match is None:
@@ -38,9 +38,9 @@ def minutes_or_none(text: str) -> int | None:
     return minutes if minutes <= DAY_MINUTES else None
 
 
-def date_in_term(name: str, text: str, calendar: TermCalendar, translate: Translations) -> date:
+def parse_date_in_term(name: str, text: str, calendar: TermCalendar, translate: Translations) -> date:
     """Parse the date in the field `name`. Raises InvalidField."""
-    day = date_or_none(text)
+    day = parse_date_or_none(text)
     if day is None:
         raise InvalidField(name, translate("book.wrong.date"))
     if day not in calendar:
@@ -48,9 +48,9 @@ def date_in_term(name: str, text: str, calendar: TermCalendar, translate: Transl
     return day
 
 
-def time_range(start_text: str, end_text: str, translate: Translations) -> tuple[int, int]:
+def parse_time_range(start_text: str, end_text: str, translate: Translations) -> tuple[int, int]:
     """Parse the fields `desde` and `hasta` to minutes since midnight. Raises InvalidField."""
-    start, end = minutes_or_none(start_text), minutes_or_none(end_text)
+    start, end = parse_minutes_or_none(start_text), parse_minutes_or_none(end_text)
     if start is None or start % SLOT_MINUTES:
         raise InvalidField("desde", translate("book.wrong.time"))
     if end is None or end % SLOT_MINUTES:

@@ -34,7 +34,7 @@ class DayFilter(NamedTuple):
     def is_set(self) -> bool:
         return bool(self.text or self.building or self.seats or self.features or self.free or self.errors)
 
-    def suits(self, room: Room) -> bool:
+    def matches_room(self, room: Room) -> bool:
         """Return whether a room has the building, seats and features."""
         if self.building not in ("", room.building) or room.seats < self.seats:
             return False
@@ -58,12 +58,14 @@ def day_filter(params: QueryParams, translate: Translations) -> DayFilter:
         building=params.get("edificio", ""),
         seats=int(seats or 0),
         features=tuple(filter(None, params.getlist("necesita"))),
-        free=_interval(params, translate, errors),
+        free=_parse_free_interval(params, translate, errors),
         errors=errors,
     )
 
 
-def _interval(params: QueryParams, translate: Translations, errors: dict[str, str]) -> tuple[int, int] | None:
+def _parse_free_interval(
+    params: QueryParams, translate: Translations, errors: dict[str, str]
+) -> tuple[int, int] | None:
     """Return the free interval, rounded outwards to bookable times, or add to `errors`. It defaults to one hour."""
     minutes = {}
     for name in ("desde", "hasta"):

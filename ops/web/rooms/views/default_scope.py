@@ -9,26 +9,26 @@ from ops.rooms.services.correction_scope import CorrectionScope
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words
 from ops.text.translations import Translations
-from projections.rooms.domain.requested_dates import has_met
+from projections.rooms.domain.requested_dates import has_past_meeting
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
 WHOLE_TERM_FIELD: Final = "entero"
 
 
-def form_scope(fields: Mapping[str, object]) -> CorrectionScope:
+def scope_from_form(fields: Mapping[str, object]) -> CorrectionScope:
     return CorrectionScope() if fields.get(WHOLE_TERM_FIELD) else CorrectionScope.from_now()
 
 
-def scope_context(
+def scope_template_context(
     fields: Mapping[str, object], calendar: TermCalendar | None, translate: Translations,
     requirements: Requirements | None = None,
 ) -> dict[str, Any]:  # fmt: skip
     """Return the values of `whole_term.html`, which is empty if the term, or the one booking, has no past."""
     day = today()
-    has_past = calendar is not None and calendar.has_past(day)
+    has_past = calendar is not None and calendar.has_past_days(day)
     if calendar is not None and requirements is not None:
-        has_past = bool(requirements.hours) and has_met(requirements.times, calendar, day)
+        has_past = bool(requirements.hours) and has_past_meeting(requirements.times, calendar, day)
     return {
         "since": date_in_words(day, translate) if has_past else "",
         "is_whole_term": bool(fields.get(WHOLE_TERM_FIELD)),

@@ -10,24 +10,24 @@ from urllib.parse import quote
 from starlette.responses import Response
 
 from ops.terminal.output import CSV, XLSX, write_csv
-from ops.terminal.workbook import workbook
+from ops.terminal.workbook import build_workbook
 
 EXPORTS: Final = (CSV, XLSX)
 _XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
-def file_of(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
+def table_download(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
     """Return a table as a download, in the format given by the suffix of `path`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:
-        return attached(f"{name}.{kind}", workbook(headings, rows), _XLSX)
+        return attachment_response(f"{name}.{kind}", build_workbook(headings, rows), _XLSX)
     file = StringIO("\ufeff")  # the byte order mark makes spreadsheet applications read the file as UTF-8
     file.seek(0, 2)
     write_csv(file, headings, rows)
-    return attached(f"{name}.{kind}", file.getvalue(), "text/csv")
+    return attachment_response(f"{name}.{kind}", file.getvalue(), "text/csv")
 
 
-def attached(name: str, content: str | bytes, media_type: str) -> Response:
+def attachment_response(name: str, content: str | bytes, media_type: str) -> Response:
     """Return a response that downloads `content` under the file name `name`."""
     headers = {"Content-Disposition": f"attachment; filename*=UTF-8''{quote(name, safe='')}"}
     return Response(content, media_type=media_type, headers=headers)

@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import Final, TypeVar
 
 from ops.cluster.grants.model import Grant
-from ops.rooms.services.calendar_sections import TermSections, select_for_feed
+from ops.rooms.services.calendar_sections import TermSections, select_feed_sections
 from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.history.store import RequestHistory
@@ -26,37 +26,37 @@ class FeedCache:
 
     def __init__(self, history: RequestHistory) -> None:
         self._history = history
-        self._tags: dict[tuple[str, str, int], str] = {}
-        self._contents: dict[str, bytes] = {}
+        self._cached_etags: dict[tuple[str, str, int], str] = {}
+        self._contents_by_etag: dict[str, bytes] = {}
 
     async def entity_tag(self, feed: Grant, workers: ForkedWorkerPool) -> str:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
-        if (cached_tag := self._tags.get((feed.subject, feed.name, self._history.seq))) is not None:
+        if (cached_tag := self._cached_etags.get((feed.subject, feed.name, self._history.seq))) is not None:
             return cached_tag
-        seq, tag = await workers.call(partial(self._compute_tag, feed))
-        _store(self._tags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
+        seq, tag = await workers.call(partial(self._compute_etag, feed))
+        _store_with_eviction(self._cached_etags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
         return tag
 
-    async def content(self, feed: Grant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
+    async def get_etag_and_content(self, feed: Grant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
         """Return the ETag and content of a feed that had the ETag `tag` just now."""
-        if tag in self._contents:
-            return tag, self._contents[tag]
-        load_calendar_writer()
-        tag, content = await workers.call(partial(self._write, feed))
-        _store(self._contents, tag, content, _CONTENTS_MAX)
+        if tag in self._contents_by_etag:
+            return tag, self._contents_by_etag[tag]
+        preload_calendar_library()
+        tag, content = await workers.call(partial(self._render_feed, feed))
+        _store_with_eviction(self._contents_by_etag, tag, content, _CONTENTS_MAX)
         return tag, content
 
-    def _compute_tag(self, feed: Grant) -> tuple[int, str]:
-        return self._history.seq, _entity_tag(select_for_feed(self._history, feed.subject, feed.name), feed.name)
+    def _compute_etag(self, feed: Grant) -> tuple[int, str]:
+        return self._history.seq, _entity_tag(select_feed_sections(self._history, feed.subject, feed.name), feed.name)
 
-    def _write(self, feed: Grant) -> tuple[str, bytes]:
-        from ops.rooms.services.calendar_files import feed_calendar
+    def _render_feed(self, feed: Grant) -> tuple[str, bytes]:
+        from ops.rooms.services.calendar_files import render_feed_calendar
 
-        terms = select_for_feed(self._history, feed.subject, feed.name)
-        return _entity_tag(terms, feed.name), feed_calendar(terms, feed.name)
+        terms = select_feed_sections(self._history, feed.subject, feed.name)
+        return _entity_tag(terms, feed.name), render_feed_calendar(terms, feed.name)
 
 
-def load_calendar_writer() -> None:
+def preload_calendar_library() -> None:
     """Import the slow calendar library in the server, or else every worker would import it again."""
     import_module("ops.rooms.services.calendar_files")
 
@@ -65,7 +65,7 @@ def _entity_tag(terms: Sequence[TermSections], name: str) -> str:
     return f'"{sha256(repr((zone_name(), name, terms)).encode()).hexdigest()[:32]}"'
 
 
-def _store(cache: dict[_Key, _Value], key: _Key, value: _Value, size_max: int) -> None:
+def _store_with_eviction(cache: dict[_Key, _Value], key: _Key, value: _Value, size_max: int) -> None:
     cache[key] = value
     if len(cache) > size_max:
         del cache[next(iter(cache))]

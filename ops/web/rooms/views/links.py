@@ -26,12 +26,12 @@ def booking_url(
         "periodo": term,
         "aula": room,
         "fecha": day.isoformat() if day else "",
-        "desde": "" if start is None else clock_time(start),
-        "hasta": "" if end is None else clock_time(end),
+        "desde": "" if start is None else format_time_input(start),
+        "hasta": "" if end is None else format_time_input(end),
         "personas": str(people or ""),
         "necesita": features,
     }
-    return url_with(BOOKING_PATH, fields)
+    return url_with_query(BOOKING_PATH, fields)
 
 
 def request_url(request_number: int) -> str:
@@ -40,36 +40,46 @@ def request_url(request_number: int) -> str:
 
 def meeting_url(request_number: int, day: date, start: int, room: str = "") -> str:
     """Return the URL of a booking's page, showing the meeting that starts on `day` at `start`."""
-    fields = {"solicitud": str(request_number), "fecha": day.isoformat(), "hora": clock_time(start), "aula": room}
-    return url_with(MEETING_PATH, fields)
+    fields = {
+        "solicitud": str(request_number),
+        "fecha": day.isoformat(),
+        "hora": format_time_input(start),
+        "aula": room,
+    }
+    return url_with_query(MEETING_PATH, fields)
 
 
 def free_rooms_url(term: str, day: date, hour: int, building: str | None = None) -> str:
     """Return the URL of the day grid with the rooms that are free for a whole hour."""
-    fields = {"periodo": term, "fecha": day.isoformat(), "desde": clock_time(60 * hour), "edificio": building or ""}
-    return url_with("/aulas", fields)
+    fields = {
+        "periodo": term,
+        "fecha": day.isoformat(),
+        "desde": format_time_input(60 * hour),
+        "edificio": building or "",
+    }
+    return url_with_query("/aulas", fields)
 
 
 def day_url(term: str, day: date | None) -> str:
-    return url_with("/aulas", {"periodo": term, "fecha": str(day or "")})
+    return url_with_query("/aulas", {"periodo": term, "fecha": str(day or "")})
 
 
 def undo_url(seq: int, panel_url: str = "") -> str:
     """Return the URL that previews the undo of a correction, and leads back to a booking's page if one is given."""
-    return url_with(f"/registro/{seq}/deshacer", {"volver": panel_url})
+    return url_with_query(f"/registro/{seq}/deshacer", {"volver": panel_url})
 
 
-def url_with(path: str, fields: dict[str, str]) -> str:
+def url_with_query(path: str, fields: dict[str, str]) -> str:
     """Return a URL whose query has the fields that are not empty."""
-    query = "&".join([f"{name}={_quoted(value)}" for name, value in fields.items() if value])
+    query = "&".join([f"{name}={_url_quote(value)}" for name, value in fields.items() if value])
     return f"{path}?{query}" if query else path
 
 
-def clock_time(minutes: int) -> str:
+def format_time_input(minutes: int) -> str:
     """Format a time as `<input type="time">` does: `09:30`. The end of the day is `00:00`."""
     return f"{minutes // 60 % 24:02}:{minutes % 60:02}"
 
 
 @lru_cache(maxsize=1_024)  # the thousands of links of a day grid repeat the same values
-def _quoted(value: str) -> str:
+def _url_quote(value: str) -> str:
     return quote_plus(value, safe=":")

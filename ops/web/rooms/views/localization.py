@@ -15,8 +15,8 @@ from nodes.rooms.wire.schema import Res
 from ops.cluster.grants.store import SIGNED_OUT
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.diagnostics import diagnostic_in_words
-from ops.text.refusals import in_words
-from ops.text.requests import named_rooms, rooms_in_words
+from ops.text.refusals import translate_refusal
+from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.domain.term_calendar import parse_date
@@ -45,26 +45,26 @@ _NAMES_MAX: Final = 10
 """The number of names in an event's description. A restore revokes every link and token in one event."""
 
 
-def refused_at(form_url: str, answer: Res | None, translate: Translations) -> Response:
+def redirect_with_refusal(form_url: str, answer: Res | None, translate: Translations) -> Response:
     """Redirect to a form with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
     if answer is not None:
-        query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, translate)}
+        query = {"rechazo": answer.code or answer.status, "detalle": translate_refusal(answer.reason, translate)}
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
 def refusal_in_words(answer: Res, translate: Translations) -> str:
     code = answer.code or answer.status
     problem = translate.table("refused").get(code) or translate("refused.other", code=code)
-    return f"{problem} {in_words(answer.reason, translate)}"
+    return f"{problem} {translate_refusal(answer.reason, translate)}"
 
 
-def refused(error: InvalidImportFile, translate: Translations) -> str:
+def import_error_in_words(error: InvalidImportFile, translate: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
     return diagnostic_in_words(error.diagnostic, translate)
 
 
-def held(columns: Iterable[Column], translate: Translations) -> Sequence[tuple[str, str]]:
+def translate_column_mapping(columns: Iterable[Column], translate: Translations) -> Sequence[tuple[str, str]]:
     """Return the title of each imported column and the translated name of the field that it holds."""
     field_names = translate.table("lists.holds")
     return [
@@ -74,14 +74,14 @@ def held(columns: Iterable[Column], translate: Translations) -> Sequence[tuple[s
     ]
 
 
-def sheets_in(form: FormData) -> Sequence[str]:
+def sheet_names_from_form(form: FormData) -> Sequence[str]:
     """Return the worksheet names entered in the form, one per line."""
     return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
 
 
 def event_in_words(event: LogEvent, follower: LogFollower, translate: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
-    lifecycle = None if event.request is None else follower.requests.story(event.request)
+    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
     if lifecycle is not None:
         return _request_event_in_words(event, lifecycle, follower.history, translate)
     fields = {name: value for name, value in event.body.items() if value is not None}
@@ -112,13 +112,13 @@ def _request_event_in_words(
 ) -> str:
     schedule = schedule_of(history, lifecycle.number, event.seq)
     rooms = [placement.room for placement in schedule.placements]
-    granted_rooms_text = named_rooms(rooms, translate) or rooms_in_words(
+    granted_rooms_text = named_rooms(rooms, translate) or room_counts_in_words(
         translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
     )
-    requested_text = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
+    requested_text = room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
     times_text = meetings_in_words(schedule.when, translate)
-    program = f"{lifecycle.called} ({times_text})" if times_text else lifecycle.called
-    key, day = event.type, release_day(event, history, translate)
+    program = f"{lifecycle.display_label} ({times_text})" if times_text else lifecycle.display_label
+    key, day = event.type, release_start_day(event, history, translate)
     if day:
         key = "released_from"
     elif is_unsatisfiable(event, history):
@@ -133,7 +133,7 @@ def _request_event_in_words(
     return translate(f"log.what.{key}", **values)
 
 
-def release_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+def release_start_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
     """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
     row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
     release = None if row is None else history.dated_release_at(row, event.seq)

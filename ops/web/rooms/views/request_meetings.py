@@ -9,11 +9,11 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.meeting_times import times_in_words
-from ops.text.room_ranges import shortened
+from ops.text.meeting_times import time_range_in_words
+from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.rooms.views.links import meeting_url, url_with
-from ops.web.rooms.views.selected_meeting import SelectedMeeting, rooms_at
+from ops.web.rooms.views.links import meeting_url, url_with_query
+from ops.web.rooms.views.selected_meeting import SelectedMeeting, rooms_of_meeting
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.queries.requests import RequestLifecycle
@@ -59,12 +59,12 @@ def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_al
         meetings = meetings[first : first + MEETINGS_SHOWN]
     rows = []
     for meeting in meetings:
-        rooms = [room.id for room in rooms_at(editor.booking, meeting) if meeting not in cancelled]
+        rooms = [room.id for room in rooms_of_meeting(editor.booking, meeting) if meeting not in cancelled]
         rows.append(
             MeetingRow(
                 date_text=date_in_words(meeting.day, translate, weekday=True),
-                hours=times_in_words(meeting.start, meeting.end),
-                rooms=shortened(rooms) or "",
+                hours=time_range_in_words(meeting.start, meeting.end),
+                rooms=abbreviate_room_ids(rooms) or "",
                 url=meeting_url(selected.lifecycle.number, meeting.day, meeting.start, rooms[0] if rooms else ""),
                 is_cancelled=meeting in cancelled,
                 is_selected=selected.matches(meeting),
@@ -80,7 +80,7 @@ def rooms_by_building(catalog: Catalog, lifecycle: RequestLifecycle) -> Iterator
         room_ids = [room.id for room in group]
         names = [room.removeprefix(f"{building}-") for room in room_ids if room not in mobile_labs]
         mobiles = [room.removeprefix(f"{building}-") for room in room_ids if room in mobile_labs]
-        yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(room_ids))
+        yield RoomsInBuilding(building, abbreviate_room_ids(names), abbreviate_room_ids(mobiles), len(room_ids))
 
 
 def room_rows(placements: list[RoomPlacement], term: str, today: date, translate: Translations) -> list[RoomRow]:
@@ -91,6 +91,6 @@ def room_rows(placements: list[RoomPlacement], term: str, today: date, translate
             continue
         days = [occurrence.day for occurrence in dated_times.occurrences()]
         day = next((day for day in days if day >= today), days[-1]) if days else None
-        url = url_with("/aulas/semana", {"periodo": term, "aula": room, "fecha": str(day or "")})
+        url = url_with_query("/aulas/semana", {"periodo": term, "aula": room, "fecha": str(day or "")})
         rows.append(RoomRow(room, dates_in_words(dated_times, translate), url))
     return rows

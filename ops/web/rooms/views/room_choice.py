@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from ops.text.dates import date_in_words
-from ops.text.meeting_times import listed
+from ops.text.meeting_times import join_with_and
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
@@ -16,7 +16,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence
-from projections.rooms.policies.best_fit import available
+from projections.rooms.policies.best_fit import available_rooms
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.room_search import has_feature
 
@@ -26,7 +26,7 @@ _DAY_MINUTES: Final = 24 * 60
 
 def suitable_rooms(catalog: Catalog, free: int, requirements: Requirements) -> list[Room]:
     """Return the rooms in the bitmask `free` that have the required seats and features: smallest first, labs last."""
-    rooms = [catalog.rooms[position] for position in positions_in(available(catalog, free, requirements))]
+    rooms = [catalog.rooms[position] for position in positions_in(available_rooms(catalog, free, requirements))]
     return sorted(rooms, key=lambda room: (room.kind == LAB, room.seats, name_sort_key(room.id)))
 
 
@@ -50,25 +50,27 @@ def room_problems(
         ]
         if len(days) > _DATES_SHOWN + 1:
             days[_DATES_SHOWN:] = [translate("book.more_dates", count=len(days) - _DATES_SHOWN)]
-        yield translate("book.problems.taken", room=room.id, dates=listed(days, translate))
+        yield translate("book.problems.taken", room=room.id, dates=join_with_and(days, translate))
     if room.seats < requirements.seats:
         yield translate("book.problems.too_small", room=room.id, count=room.seats)
     lacking = [need for need in requirements.needs if not has_feature(need, room.id, room.building, room.labels)]
     if lacking:
-        yield translate("book.problems.lacks", room=room.id, features=listed(lacking, translate))
-    if parts & ~catalog.open_to(faculty_id):
-        yield translate("book.problems.kept", room=room.id, faculties=listed(catalog.keepers(parts), translate))
+        yield translate("book.problems.lacks", room=room.id, features=join_with_and(lacking, translate))
+    if parts & ~catalog.rooms_open_to(faculty_id):
+        yield translate(
+            "book.problems.kept", room=room.id, faculties=join_with_and(catalog.owning_faculties(parts), translate)
+        )
 
 
-def why_none_suits(catalog: Catalog, requirements: Requirements, faculty_id: int, translate: Translations) -> str:
+def why_no_room_suits(catalog: Catalog, requirements: Requirements, faculty_id: int, translate: Translations) -> str:
     """Say why a faculty could book no room even if all were free, or return "" if it could."""
-    if suitable_rooms(catalog, catalog.every & catalog.open_to(faculty_id), requirements):
+    if suitable_rooms(catalog, catalog.every & catalog.rooms_open_to(faculty_id), requirements):
         return ""
     equipped = suitable_rooms(catalog, catalog.every, requirements._replace(seats=0))
     if not equipped:
         needs = requirements.needs
-        unknown = [need for need in needs if not available(catalog, catalog.every, Requirements(needs=(need,)))]
-        return translate("book.problems.no_feature", features=listed(unknown or needs, translate))
+        unknown = [need for need in needs if not available_rooms(catalog, catalog.every, Requirements(needs=(need,)))]
+        return translate("book.problems.no_feature", features=join_with_and(unknown or needs, translate))
     if (most_seats := max(room.seats for room in equipped)) < requirements.seats:
         return translate("book.problems.largest", count=most_seats)
     return translate("book.problems.all_kept")
@@ -81,9 +83,9 @@ def free_until(availability: Availability, room: Room, meeting: Occurrence) -> i
     parts = catalog.bits[catalog.ids.index(room.id)]
     starts = range(meeting.end, _DAY_MINUTES, SLOT_MINUTES)
 
-    def is_used_by(start: int) -> bool:
+    def is_used_by_slot(start: int) -> bool:
         span = span_on(meeting.day, meeting.start, start + SLOT_MINUTES, calendar)
         return bool(parts & ~availability.free_during(Times((span,))))
 
-    index = bisect_left(starts, True, key=is_used_by)
+    index = bisect_left(starts, True, key=is_used_by_slot)
     return starts[index] if index < len(starts) else None

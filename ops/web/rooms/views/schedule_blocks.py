@@ -13,10 +13,10 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from ops.text.dates import date_in_words
-from ops.text.meeting_times import times_in_words, weeks_in_words
+from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
-from ops.web.rooms.views.links import booking_url, meeting_url, url_with
+from ops.web.rooms.views.links import booking_url, meeting_url, url_with_query
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
@@ -83,20 +83,20 @@ class Block(NamedTuple):
     is_match: bool = False
 
     @property
-    def classes(self) -> str:
+    def css_classes(self) -> str:
         """The CSS classes that style and place the block."""
-        position = position_classes(self.start, self.end)
+        position = position_css_classes(self.start, self.end)
         if self.kind == "free":
             return f"slot gap {position}" if self.label else f"slot {position}"
         lane = f" lane-{self.lane} lanes-{self.lanes}" if self.lanes > 1 else ""
         return f"entry is-{self.kind} {position}{lane}{' is-match' if self.is_match else ''}"
 
     @property
-    def summary(self) -> str:
+    def summary_text(self) -> str:
         return ", ".join(filter(None, (self.label, self.times, self.note, *self.details)))
 
 
-def position_classes(start: int, end: int) -> str:
+def position_css_classes(start: int, end: int) -> str:
     """Return the CSS classes for a range of minutes. The content security policy forbids inline styles."""
     return f"sh{start // 60} sm{start % 60} eh{end // 60} em{end % 60}"
 
@@ -117,10 +117,10 @@ class BlockBuilder:
     features: str = ""
     sought: str = ""
 
-    def visible(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
+    def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not (meeting.is_held and self.audience.is_public)]
 
-    def is_sought(self, meeting: ScheduledMeeting) -> bool:
+    def matches_search(self, meeting: ScheduledMeeting) -> bool:
         """Return whether the searched text occurs in what the audience may know about a meeting."""
         requirements = meeting.requirements
         texts = [meeting.name, *requirements.also, requirements.title]
@@ -132,23 +132,27 @@ class BlockBuilder:
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
     ) -> list[Block]:
         """Return a room's day in order of time. `wanted` is a free interval that gets a slot of its own."""
-        meetings = self.visible(room_day.meetings)
-        blocks = [self.meeting(meeting, room, _rivals(meeting, meetings)) for meeting in meetings]
-        blocks += [self._closure(closure, room) for closure in room_day.closures]
+        meetings = self.visible_meetings(room_day.meetings)
+        blocks = [
+            self.meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings)) for meeting in meetings
+        ]
+        blocks += [self._closure_block(closure, room) for closure in room_day.closures]
         busy_times = room_day.busy_times()
         if wanted is not None and self.can_book(day):
             label = self.translate("schedule.book")
-            blocks.append(Block("wanted", *wanted, times_in_words(*wanted), label, self.book_url(room, day, *wanted)))
+            blocks.append(
+                Block("wanted", *wanted, time_range_in_words(*wanted), label, self.booking_form_url(room, day, *wanted))
+            )
             busy_times = sorted([*busy_times, wanted])
         if self.can_book(day):
-            for start, end in _gaps(busy_times, hours):
-                blocks += self._free_slots(room, day, start, end)
+            for start, end in _free_intervals(busy_times, hours):
+                blocks += self._free_slot_blocks(room, day, start, end)
         return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
 
     def request_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
         """Return one day of a course or instructor. A meeting that only changed rooms appears once, at its new room."""
         current, former_rooms = [], {}
-        for meeting in self.visible(meetings):
+        for meeting in self.visible_meetings(meetings):
             when = Occurrence(meeting.day, meeting.start, meeting.end)
             if meeting.change is not None and meeting.change.to == when and meeting.room is not None:
                 former_rooms.update({(meeting.request, when, room): meeting.room.id for room in meeting.change.rooms})
@@ -156,7 +160,7 @@ class BlockBuilder:
                 current.append((meeting, when))
         blocks = []
         for meeting, when in current:
-            block, room = self.meeting(meeting), meeting.room.id if meeting.room else ""
+            block, room = self.meeting_block(meeting), meeting.room.id if meeting.room else ""
             former_room = former_rooms.get((meeting.request, when, room))
             if former_room and not block.note:
                 note = self.translate("placements.moved", to=room, room=former_room)
@@ -164,11 +168,13 @@ class BlockBuilder:
             blocks.append(block)
         return blocks
 
-    def meeting(self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()) -> Block:
+    def meeting_block(
+        self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()
+    ) -> Block:
         """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
         requirements, translate = meeting.requirements, self.translate
         label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
-        if meeting.is_single and title:
+        if meeting.is_single_date and title:
             label, title = title, label
         details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
         if self.schedule.calendar is None and (weeks := requirements.weeks):
@@ -177,31 +183,31 @@ class BlockBuilder:
             details.append(dict(requirements.details).get("instructor", ""))
             if seats := requirements.seats_on(meeting.day):
                 details.append(translate("schedule.people", count=seats))
-        kind, note = self._status(meeting, rivals)
+        kind, note = self._block_kind_and_note(meeting, rivals)
         return Block(
             kind=kind,
             start=meeting.start,
             end=meeting.end,
-            times=self._times(meeting.start, meeting.end),
+            times=self._format_time_range(meeting.start, meeting.end),
             label=label,
             url=self._meeting_url(meeting),
             note=note,
-            brief=self._destination(meeting),
+            brief=self._describe_destination(meeting),
             details=[detail for detail in details if detail],
-            is_match=bool(self.sought) and self.is_sought(meeting),
+            is_match=bool(self.sought) and self.matches_search(meeting),
         )
 
     def can_book(self, day: date) -> bool:
         is_past = self.schedule.calendar is not None and day < self.now.date()
         return self.is_open and self.audience.may_book and self.schedule.covers(day) and not is_past
 
-    def book_url(self, room: Room, day: date, start: int, end: int) -> str:
+    def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:
         term = self.schedule.term
         return booking_url(
             term=term, room=room.id, day=day, start=start, end=end, people=self.people, features=self.features
         )
 
-    def _status(self, meeting: ScheduledMeeting, rivals: Sequence[str]) -> tuple[str, str]:
+    def _block_kind_and_note(self, meeting: ScheduledMeeting, rivals: Sequence[str]) -> tuple[str, str]:
         """Return the kind and the note of a meeting's block."""
         translate = self.translate
         if meeting.change is not None:
@@ -215,7 +221,7 @@ class BlockBuilder:
         if not self.audience.is_public and meeting.is_over_capacity:
             people = meeting.requirements.seats_on(meeting.day)
             return "problem", translate("schedule.over_capacity", people=people, seats=meeting.room.seats)
-        return "single" if meeting.is_single else "weekly", ""
+        return "single" if meeting.is_single_date else "weekly", ""
 
     def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
         translate, rooms = self.translate, ", ".join(change.rooms)
@@ -226,12 +232,12 @@ class BlockBuilder:
         if change.to is None:
             return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
         parts = [] if change.to.day == meeting.day else [date_in_words(change.to.day, translate)]
-        parts.append(times_in_words(change.to.start, change.to.end))
+        parts.append(time_range_in_words(change.to.start, change.to.end))
         if rooms and meeting.room is not None and rooms != meeting.room.id:
             parts.append(rooms)
         return translate("schedule.moved_in_time", when=", ".join(parts))
 
-    def _destination(self, meeting: ScheduledMeeting) -> str:
+    def _describe_destination(self, meeting: ScheduledMeeting) -> str:
         """Say in a few characters where a meeting went: its new room, time, or date and time."""
         change = meeting.change
         if change is None or change.to is None:
@@ -246,24 +252,24 @@ class BlockBuilder:
 
     def _meeting_url(self, meeting: ScheduledMeeting) -> str:
         if self.audience.is_public:
-            return url_with(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
+            return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
         room, change = meeting.room.id if meeting.room else "", meeting.change
         if change is not None and change.to is not None:
             return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
         if meeting.is_held or self.schedule.calendar is None:
-            return url_with(f"/solicitudes/{meeting.request}", {"aula": room})
+            return url_with_query(f"/solicitudes/{meeting.request}", {"aula": room})
         return meeting_url(meeting.request, meeting.day, meeting.start, room)
 
-    def _closure(self, part: ScheduledClosure, room: Room) -> Block:
+    def _closure_block(self, part: ScheduledClosure, room: Room) -> Block:
         closure, url = part.closure, ""
         details = [] if closure.room == room.id else [closure.room]
         if not self.audience.is_public:
             details.append(translated_reason(closure.reason, self.translate))
-            url = url_with("/aulas", {"periodo": self.schedule.term, "aula": closure.room})
-        times = self._times(part.start, part.end)
+            url = url_with_query("/aulas", {"periodo": self.schedule.term, "aula": closure.room})
+        times = self._format_time_range(part.start, part.end)
         return Block("closed", part.start, part.end, times, self.translate("placements.closed"), url, details=details)
 
-    def _free_slots(self, room: Room, day: date, start: int, end: int) -> Iterator[Block]:
+    def _free_slot_blocks(self, room: Room, day: date, start: int, end: int) -> Iterator[Block]:
         """Divide a free time at the full hours. The first slot's label describes all of it, for the list layout."""
         cuts = [start, *range(start // 60 * 60 + 60, end, 60), end]
         slots = [slot for slot in pairwise(cuts) if slot[1] - slot[0] >= SLOT_MINUTES_MIN] or [(start, end)]
@@ -274,15 +280,15 @@ class BlockBuilder:
             if number == 0:
                 # Today, a free time that began in an earlier hour is described from the current one.
                 since = start if first - start < SLOT_MINUTES_MIN else first
-                label = self.translate("schedule.free", times=times_in_words(since, end))
-            url = self.book_url(room, day, first, until)
-            yield Block("free", first, last, times_in_words(first, until), label, url)
+                label = self.translate("schedule.free", times=time_range_in_words(since, end))
+            url = self.booking_form_url(room, day, first, until)
+            yield Block("free", first, last, time_range_in_words(first, until), label, url)
 
-    def _times(self, start: int, end: int) -> str:
-        return self.translate("schedule.all_day") if end - start == DAY_MINUTES else times_in_words(start, end)
+    def _format_time_range(self, start: int, end: int) -> str:
+        return self.translate("schedule.all_day") if end - start == DAY_MINUTES else time_range_in_words(start, end)
 
 
-def shown_hours(first: int, last: int, times: Iterable[tuple[int, int]]) -> range:
+def displayed_hour_range(first: int, last: int, times: Iterable[tuple[int, int]]) -> range:
     """Return the whole hours that cover the minutes from `first` to `last`, and all `times` except whole days."""
     for start, end in times:
         if end - start < DAY_MINUTES:
@@ -290,13 +296,13 @@ def shown_hours(first: int, last: int, times: Iterable[tuple[int, int]]) -> rang
     return range(first // 60, -(-last // 60))
 
 
-def now_classes(now: datetime, day: date, hours: range) -> str:
+def current_time_css_classes(now: datetime, day: date, hours: range) -> str:
     """Return the CSS classes that place the line for the current time, or "" if the schedule does not include it."""
     minutes = 60 * now.hour + now.minute // SLOT_MINUTES * SLOT_MINUTES
-    return position_classes(minutes, minutes) if day == now.date() and now.hour in hours else ""
+    return position_css_classes(minutes, minutes) if day == now.date() and now.hour in hours else ""
 
 
-def _gaps(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple[int, int]]:
+def _free_intervals(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple[int, int]]:
     minute, last = 60 * hours.start, 60 * hours.stop
     for start, end in (*busy_times, (last, last)):
         if min(start, last) - minute >= SLOT_MINUTES_MIN:
@@ -304,7 +310,7 @@ def _gaps(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple
         minute = max(minute, end)
 
 
-def _rivals(meeting: ScheduledMeeting, meetings: Sequence[ScheduledMeeting]) -> list[str]:
+def _conflicting_meeting_names(meeting: ScheduledMeeting, meetings: Sequence[ScheduledMeeting]) -> list[str]:
     """Return the names of the other meetings that have the same room at the same time."""
     return [
         other.name
@@ -313,9 +319,9 @@ def _rivals(meeting: ScheduledMeeting, meetings: Sequence[ScheduledMeeting]) -> 
         and meeting.start < other.end
         and other.request != meeting.request
         and other.change is None
-        and _parts(other) & _parts(meeting)
+        and _single_room_ids(other) & _single_room_ids(meeting)
     ]
 
 
-def _parts(meeting: ScheduledMeeting) -> set[str]:
+def _single_room_ids(meeting: ScheduledMeeting) -> set[str]:
     return set(meeting.room.parts or (meeting.room.id,)) if meeting.room else set()

@@ -10,11 +10,11 @@ from starlette.requests import Request
 
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
-from ops.web.rooms.views.links import url_with
+from ops.web.rooms.views.links import url_with_query
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import Audience, BlockBuilder
-from ops.web.rooms.views.week_grid import hours_drawn
-from ops.web.server import texts_in
+from ops.web.rooms.views.week_grid import grid_extent_for
+from ops.web.server import translations_for
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule
@@ -40,7 +40,7 @@ class ScheduleContext(NamedTuple):
 
     def url(self, path: str, day: date | None = None, **fields: str) -> str:
         """Return a URL for this term and date, or for another date."""
-        return url_with(path, {"periodo": self.term_parameter, **fields, "fecha": str(day or self.day)})
+        return url_with_query(path, {"periodo": self.term_parameter, **fields, "fecha": str(day or self.day)})
 
     def with_year(self, text: str) -> str:
         """Append the year to the description of the page's date, unless it is the current one."""
@@ -48,7 +48,7 @@ class ScheduleContext(NamedTuple):
             return text
         return self.builder.translate("today.with_year", date=text, year=str(self.day.year))
 
-    def term_line(self, days: tuple[date, ...]) -> str:
+    def describe_term_position(self, days: tuple[date, ...]) -> str:
         """Say where these days lie in the term, and whether it is closed: `Term 2026-2, week 7 of 16.`"""
         line = self._position_in_term(days)
         if self.builder.is_open:
@@ -77,7 +77,7 @@ def schedule_context(
 
     Without a date, the page shows today or the term's nearest day, or else the next `weekday` from then on.
     """
-    translate, now = texts_in(request), time_zone.now()
+    translate, now = translations_for(request), time_zone.now()
     day = requested_day(request)
     term = requested_term(request, history, map_builder, day)
     calendar = map_builder.calendar(term)
@@ -90,8 +90,8 @@ def schedule_context(
     schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date())
     is_open = term not in history.terms or history.terms[term].closed_seq is None
     builder = BlockBuilder(schedule, audience, translate, now, is_open)
-    is_implied = term == map_builder.terms_on(day)[0] == map_builder.terms_on(now.date())[0]
-    return ScheduleContext(day, builder, hours_drawn(map_builder.extent(term)), "" if is_implied else term)
+    is_implied = term == map_builder.terms_for_date(day)[0] == map_builder.terms_for_date(now.date())[0]
+    return ScheduleContext(day, builder, grid_extent_for(map_builder.grid_extent(term)), "" if is_implied else term)
 
 
 def requested_term(
@@ -100,9 +100,9 @@ def requested_term(
     """Return the term in the query string, unless only another one contains `day`; by default, the current term."""
     term = request.query_params.get("periodo")
     if not term:
-        return map_builder.terms_on(day or time_zone.today())[0]
+        return map_builder.terms_for_date(day or time_zone.today())[0]
     if term not in map_builder.terms():
-        raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
+        raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     calendar = map_builder.calendar(term)
     if day is None or calendar is None or day in calendar:
         return term
@@ -119,5 +119,5 @@ def requested_day(request: Request) -> date | None:
     except InvalidDates:
         day = None
     if day is None or day.year not in YEARS:
-        raise HTTPException(400, texts_in(request)("today.bad_date", text=text[:20]))
+        raise HTTPException(400, translations_for(request)("today.bad_date", text=text[:20]))
     return day

@@ -14,10 +14,10 @@ from starlette.requests import Request
 from ops.rooms.services.booking_editor import BookingEditor
 from ops.terminal.time_zone import now, today
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.date_fields import date_or_none, minutes_or_none
-from ops.web.rooms.views.links import MEETING_PATH, clock_time, meeting_url
-from ops.web.server import texts_in
-from ops.web.sessions import person_of
+from ops.web.rooms.views.date_fields import parse_date_or_none, parse_minutes_or_none
+from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url
+from ops.web.server import translations_for
+from ops.web.sessions import current_user
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import Booking
@@ -56,9 +56,9 @@ class SelectedMeeting(NamedTuple):
         return meeting_url(self.lifecycle.number, self.day, self.start, self.room_id)
 
     @property
-    def fields(self) -> dict[str, str]:
+    def query_parameters(self) -> dict[str, str]:
         """The query parameters that name the meeting."""
-        number, start = str(self.lifecycle.number), clock_time(self.start)
+        number, start = str(self.lifecycle.number), format_time_input(self.start)
         return {"solicitud": number, "fecha": str(self.day), "hora": start, "aula": self.room_id}
 
     def matches(self, meeting: Occurrence) -> bool:
@@ -68,15 +68,17 @@ class SelectedMeeting(NamedTuple):
 def requested_lifecycle(request: Request, follower: LogFollower) -> RequestLifecycle:
     """Return the request whose number is in the path or in the parameter `solicitud`. Raises HTTPException."""
     number = str(request.path_params.get("number", request.query_params.get("solicitud", "")))[:_NUMBER_CHARS_MAX]
-    lifecycle = follower.requests.story(int(number), today()) if number.isascii() and number.isdecimal() else None
+    lifecycle = (
+        follower.requests.lifecycle_of(int(number), today()) if number.isascii() and number.isdecimal() else None
+    )
     if lifecycle is None:
-        raise HTTPException(404, texts_in(request)("request.none_such", number=number))
+        raise HTTPException(404, translations_for(request)("request.none_such", number=number))
     return lifecycle
 
 
-def editor_for(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> BookingEditor:
+def booking_editor_for(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> BookingEditor:
     """Return a booking's editor. Its actor is empty if the user may not change the faculty's bookings."""
-    person = person_of(request)
+    person = current_user(request)
     actor = None if person is None else person.actor_for(lifecycle.faculty_id)
     base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "")
     return BookingEditor(booking_of(follower.history, lifecycle.number), base)
@@ -88,12 +90,12 @@ def selected_meeting(request: Request, follower: LogFollower, lifecycle: Request
     Raises HTTPException.
     """
     params, is_named = request.query_params, request.url.path.startswith(MEETING_PATH)
-    day, start = date_or_none(params.get("fecha", "")), minutes_or_none(params.get("hora", ""))
+    day, start = parse_date_or_none(params.get("fecha", "")), parse_minutes_or_none(params.get("hora", ""))
     if is_named and (day is None or start is None):
-        raise HTTPException(400, texts_in(request)("meeting.bad_link"))
+        raise HTTPException(400, translations_for(request)("meeting.bad_link"))
     if lifecycle.result not in (CONFIRMED, RELEASED, CLOSED) or lifecycle.answered is None:
         return None
-    editor = editor_for(request, follower, lifecycle)
+    editor = booking_editor_for(request, follower, lifecycle)
     if editor.booking.calendar is None:
         return None
     if day is None or start is None:
@@ -102,7 +104,7 @@ def selected_meeting(request: Request, follower: LogFollower, lifecycle: Request
             return None
         day, start, _ = next(filterfalse(has_ended, candidates), candidates[-1])
     meeting = next((other for other in editor.meetings if (other.day, other.start) == (day, start)), None)
-    rooms = rooms_at(editor.booking, meeting) if meeting else []
+    rooms = rooms_of_meeting(editor.booking, meeting) if meeting else []
     rooms.sort(key=lambda room: params.get("aula", "") not in (room.id, *room.parts))
     return SelectedMeeting(lifecycle, editor, day, start, meeting, rooms)
 
@@ -112,6 +114,6 @@ def has_ended(meeting: Occurrence) -> bool:
     return (meeting.day, meeting.end) <= (time.date(), time.hour * 60 + time.minute)
 
 
-def rooms_at(booking: Booking, meeting: Occurrence) -> list[Room]:
+def rooms_of_meeting(booking: Booking, meeting: Occurrence) -> list[Room]:
     assert booking.calendar is not None, "only a term with dates has meetings"
     return list(booking.rooms_during(Times((span_on(*meeting, booking.calendar),))))

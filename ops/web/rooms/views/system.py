@@ -32,7 +32,7 @@ def latency_cells(latencies_us: Mapping[int, int], translate: Translations) -> d
     ascending_us = sorted(latencies_us)
     ranks = list(accumulate(latencies_us[latency_us] for latency_us in ascending_us))
     requests = ranks[-1]
-    cells = {"requests": translate.number(requests)}
+    cells = {"requests": translate.format_number(requests)}
     for name, percent in PERCENTILES.items():
         latency_us = ascending_us[bisect_left(ranks, requests * percent / 100)]
         cells[name] = _format_milliseconds(latency_us / 1_000, translate)
@@ -43,7 +43,7 @@ def last_failovers(history: RequestHistory, translate: Translations) -> list[Fai
     """Return the last failovers in the log, newest first. Switchovers and restarts are not failovers."""
     rows: list[FailoverRow] = []
     for seq, _ in reversed(history.epochs):
-        event = history.note(seq)
+        event = history.event_summary(seq)
         fields = {} if event is None else dict(event.body)
         if fields.get("cause") != "failover":
             continue
@@ -64,4 +64,4 @@ def last_failovers(history: RequestHistory, translate: Translations) -> list[Fai
 
 def _format_milliseconds(milliseconds: float, translate: Translations) -> str:
     number = round(milliseconds) if milliseconds % 1 == 0 else milliseconds
-    return f"{translate.number(number)}\N{NO-BREAK SPACE}ms"
+    return f"{translate.format_number(number)}\N{NO-BREAK SPACE}ms"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.imports.single_date import UnbookableDate, names_date, parse_dates
+from nodes.imports.single_date import UnbookableDate, has_dated_meetings, parse_dates
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations
@@ -34,7 +34,7 @@ class TimeInput(NamedTuple):
         return Requirements(hours=self.hours, weeks=self.weeks, schedule=self.schedule).times
 
 
-def hours_typed(text: str, translate: Translations) -> TimeInput:
+def parse_hours_input(text: str, translate: Translations) -> TimeInput:
     """Parse free-text meeting times, returning a translated error in `problem` if they are invalid."""
     text = text.strip()
     if not text:
@@ -42,26 +42,26 @@ def hours_typed(text: str, translate: Translations) -> TimeInput:
     try:
         return TimeInput(text, MeetingTimeParser([text]).read(text))
     except TimeParseError as error:
-        return _unclear(text, error, translate)
+        return _invalid_time_input(text, error, translate)
 
 
-def times_typed(text: str, calendar: TermCalendar | None, translate: Translations) -> TimeInput:
-    """Like `hours_typed`, but also accept dates of the term, such as `Oct 14 10-12` or `Jan 12-14 9-17`."""
+def parse_times_input(text: str, calendar: TermCalendar | None, translate: Translations) -> TimeInput:
+    """Like `parse_hours_input`, but also accept dates of the term, such as `Oct 14 10-12` or `Jan 12-14 9-17`."""
     text = text.strip()
-    if not names_date(text):
-        return hours_typed(text, translate)
+    if not has_dated_meetings(text):
+        return parse_hours_input(text, translate)
     if calendar is None:
         return TimeInput(text, problem=translate("single_date.undated_term"))
     try:
         dates = parse_dates(text, calendar)
     except TimeParseError as error:
-        return _unclear(text, error, translate)
+        return _invalid_time_input(text, error, translate)
     except UnbookableDate as error:
         return TimeInput(text, problem=translate(f"single_date.{error.code}", **error.values))
     resolved = resolve_dates(Requirements(dates=dates), calendar)
     return TimeInput(text, resolved.hours, weeks=resolved.weeks, dates=dates, schedule=resolved.schedule)
 
 
-def _unclear(text: str, error: TimeParseError, translate: Translations) -> TimeInput:
+def _invalid_time_input(text: str, error: TimeParseError, translate: Translations) -> TimeInput:
     [sentence] = diagnostics_in_words([error.diagnostic], translate)
     return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

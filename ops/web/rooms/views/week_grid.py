@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.text.dates import dates_in_words
-from ops.text.meeting_times import times_in_words, weeks_in_words
+from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.views.links import url_with
+from ops.web.rooms.views.links import url_with_query
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY
@@ -39,12 +39,12 @@ class GridBlock(NamedTuple):
     @property
     def height_classes(self) -> str:
         """The CSS classes that set the block's height."""
-        return duration_classes(self.end - self.start)
+        return duration_css_classes(self.end - self.start)
 
     @property
     def times(self) -> str:
         """The start and end time, formatted."""
-        return times_in_words(self.start, self.end)
+        return time_range_in_words(self.start, self.end)
 
     @property
     def weeks(self) -> str:
@@ -56,7 +56,7 @@ class GridBlock(NamedTuple):
         return not (self.meeting or self.lanes or self.closed)
 
     @property
-    def is_long(self) -> bool:
+    def is_long_enough_for_link(self) -> bool:
         """Whether a free period is long enough to show a link for requesting the room."""
         return self.end - self.start >= LINK_MINUTES_MIN
 
@@ -77,25 +77,25 @@ class GridColumn(NamedTuple):
 def request_url(term: str, room: Room, times: str) -> str:
     """Return the URL of the request form (`pages.new_request`) for a room, with the meeting times as one types them."""
     kind = "laboratorios" if room.kind == LAB else "salones"
-    return url_with("/pedir", {"periodo": term, kind: "1", "necesita": room.id, "cuando": times})
+    return url_with_query("/pedir", {"periodo": term, kind: "1", "necesita": room.id, "cuando": times})
 
 
 def weekly_request_url(term: str, room: Room, weekday: int, start: int, end: int, translate: Translations) -> str:
-    return request_url(term, room, f"{translate.table('short_days')[DAYS[weekday]]} {times_in_words(start, end)}")
+    return request_url(term, room, f"{translate.table('short_days')[DAYS[weekday]]} {time_range_in_words(start, end)}")
 
 
-def duration_classes(minutes: int) -> str:
+def duration_css_classes(minutes: int) -> str:
     """Return the CSS classes for a duration, such as `h1 m50`. The content security policy forbids inline styles."""
     return f"h{minutes // 60} m{minutes % 60}"
 
 
-def hours_drawn(opening: TimetableExtent | None) -> TimetableExtent:
+def grid_extent_for(opening: TimetableExtent | None) -> TimetableExtent:
     """Return the hours and days that the timetable grid covers: at least 8:00–18:00 on weekdays, from a full hour."""
     first, last, days = opening or USUAL
     return TimetableExtent(min(first // 60 * 60, USUAL.start), max(last, USUAL.end), max(days, USUAL.days))
 
 
-def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[GridBlock]:
+def build_grid_blocks(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[GridBlock]:
     """Yield the blocks of a column from `start` to `end`.
 
     `meetings` must be sorted; an all-week one fills the column.
@@ -112,22 +112,24 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Gri
             yield GridBlock(first, last, overlapping_meetings[0])
         else:
             yield GridBlock(
-                first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping_meetings)]
+                first,
+                last,
+                lanes=[list(build_grid_blocks(lane, first, last)) for lane in _assign_lanes(overlapping_meetings)],
             )
         minute = last
     if minute < end:
         yield GridBlock(minute, end)
 
 
-def meetings_in(blocks: Iterable[GridBlock]) -> Iterator[Meeting]:
+def meetings_in_blocks(blocks: Iterable[GridBlock]) -> Iterator[Meeting]:
     for block in blocks:
         if block.meeting is not None:
             yield block.meeting
         for lane in block.lanes:
-            yield from meetings_in(lane)
+            yield from meetings_in_blocks(lane)
 
 
-def with_closure(
+def mark_closed_periods(
     blocks: Iterable[GridBlock], closure: RoomClosure | None, day: int, translate: Translations
 ) -> Iterator[GridBlock]:
     """Mark the free periods of a room's weekday during which it is closed in any week."""
@@ -164,7 +166,7 @@ def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meetin
         yield overlapping_meetings
 
 
-def _lanes(overlapping_meetings: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
+def _assign_lanes(overlapping_meetings: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
     """Distribute overlapping meetings over as few lanes as possible."""
     lanes: list[list[Meeting]] = []
     for meeting in overlapping_meetings:

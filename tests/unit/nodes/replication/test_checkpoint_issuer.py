@@ -16,13 +16,19 @@ from es.log.signed_checkpoint import SignedCheckpoint, checkpoint_at, decode, en
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, SendMessage
 from es.replication.messages import Checkpointed, Heartbeat, Member
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.keys import principals
 from nodes.keys.key_management import revoke_keys
 from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints import files as checkpoint_files
-from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, HISTORY_BYTES_MAX, head_path, history_path, read
+from nodes.replication.signed_checkpoints.files import (
+    HEADS_BYTES_MAX,
+    HISTORY_BYTES_MAX,
+    history_path,
+    newest_checkpoints_path,
+    read,
+)
 from nodes.replication.signed_checkpoints.issuer import AHEAD_EVENTS_MAX, SAY_US, CheckpointIssuer
 from nodes.replication.signed_checkpoints.peer_store import FLOOD, IMPLAUSIBLE, UNSIGNED
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
@@ -34,7 +40,7 @@ CLUSTER = "campus"
 
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
-    config = one_host(tmp_path, cluster_id=CLUSTER, faculties=0)
+    config = single_host_config(tmp_path, cluster_id=CLUSTER, faculties=0)
     create_keys(config.keys, "a", "b")
     for data in (config.server("a").data, config.server("b").data, config.witness.data):
         data.mkdir()
@@ -124,7 +130,7 @@ def test_checkpoint_is_stored_and_reloaded_after_a_restart(node: NodeFactory, co
     a.commit([second_batch])
     a.checkpoints.close()
     heads, history = (
-        read(head_path(config.server("a").data, "a"), HEADS_BYTES_MAX),
+        read(newest_checkpoints_path(config.server("a").data, "a"), HEADS_BYTES_MAX),
         read(history_path(config.server("a").data), HISTORY_BYTES_MAX),
     )
     assert heads is not None and heads.signed == (a.sign_batch(second_batch),)
@@ -140,8 +146,10 @@ def test_clean_shutdown_signs_the_remaining_batches(node: NodeFactory) -> None:
     a.commit([first_batch])
     a.log.write(LogWrite([second_batch]))
     a.checkpoints.on_committed([second_batch], a.now)
-    assert sent_to(a.checkpoints.last(a.now, second_batch.last_seq), "b") == [a.sign_batch(second_batch)]
-    assert a.checkpoints.last(a.now, second_batch.last_seq) == []
+    assert sent_to(a.checkpoints.sign_final_checkpoint(a.now, second_batch.last_seq), "b") == [
+        a.sign_batch(second_batch)
+    ]
+    assert a.checkpoints.sign_final_checkpoint(a.now, second_batch.last_seq) == []
 
 
 def test_batch_committed_but_unsigned_before_a_crash_is_signed_at_startup(node: NodeFactory) -> None:
@@ -193,7 +201,7 @@ def test_rolled_back_server_stops_with_an_error_and_signs_nothing_more(node: Nod
     )
     assert "kept by another node" in str(raised.value) and "aulario init" in str(raised.value)
     a.checkpoints.on_committed([first_batch], a.now)
-    assert a.checkpoints.last(a.now, first_batch.last_seq) == []
+    assert a.checkpoints.sign_final_checkpoint(a.now, first_batch.last_seq) == []
 
 
 def test_checkpoint_of_a_different_history_stops_the_server_for_any_incarnation(node: NodeFactory) -> None:
@@ -227,9 +235,11 @@ def test_truncated_log_does_not_start_if_local_checkpoints_are_ahead(
     first_batch, second_batch = chain(2)
     a, data = node("a", [first_batch]), config.server("a").data
     if location == "heads":
-        checkpoint_files.replace(head_path(data, "a"), [a.sign_batch(second_batch)], durable=False)
+        checkpoint_files.replace(newest_checkpoints_path(data, "a"), [a.sign_batch(second_batch)], durable=False)
     else:
-        checkpoint_files.append(history_path(data), checkpoint_files.record(a.sign_batch(second_batch)), durable=False)
+        checkpoint_files.append(
+            history_path(data), checkpoint_files.encode_record(a.sign_batch(second_batch)), durable=False
+        )
     with pytest.raises(LogContradicted, match="a checkpoint of its own"):
         a.start()
 
@@ -261,7 +271,7 @@ def test_checkpoint_is_signed_again_after_a_key_rotation(node: NodeFactory, conf
 
 
 def test_server_without_a_key_signs_nothing_but_stores_peer_checkpoints(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id=CLUSTER, faculties=0)
+    config = single_host_config(tmp_path, cluster_id=CLUSTER, faculties=0)
     create_keys(config.keys, "b")
     for name in "ab":
         config.server(name).data.mkdir()
@@ -277,8 +287,8 @@ def test_checkpoint_signed_by_a_revoked_key_does_not_stop_the_server(node: NodeF
     first_batch, second_batch = chain(2)
     a, data = node("a", [first_batch]), config.server("a").data
     revoked_checkpoint = a.sign_batch(second_batch)
-    checkpoint_files.append(history_path(data), checkpoint_files.record(revoked_checkpoint), durable=False)
-    checkpoint_files.replace(head_path(data, "a"), [revoked_checkpoint], durable=False)
+    checkpoint_files.append(history_path(data), checkpoint_files.encode_record(revoked_checkpoint), durable=False)
+    checkpoint_files.replace(newest_checkpoints_path(data, "a"), [revoked_checkpoint], durable=False)
     revoke_keys(config.keys, principals.server("a"))
     a.start()
     assert a.receive(revoked_checkpoint) == []
@@ -290,9 +300,9 @@ def test_server_ignores_a_checkpoint_far_ahead_of_its_log(node: NodeFactory) -> 
     a, b = node("a"), node("b", [batch])
     near_seq, far_seq = (batch.last_seq + AHEAD_EVENTS_MAX + beyond for beyond in (0, 1))
     b.receive(a.sign_batch(batch, seq=far_seq))
-    assert b.checkpoints.keeper.kept("a") == ()
+    assert b.checkpoints.keeper.checkpoints_of("a") == ()
     b.receive(a.sign_batch(batch, seq=near_seq))
-    assert b.checkpoints.keeper.kept("a") == (a.sign_batch(batch, seq=near_seq),)
+    assert b.checkpoints.keeper.checkpoints_of("a") == (a.sign_batch(batch, seq=near_seq),)
 
 
 def test_witness_ignores_a_checkpoint_from_a_future_epoch(node: NodeFactory, config: ClusterConfig) -> None:
@@ -301,5 +311,5 @@ def test_witness_ignores_a_checkpoint_from_a_future_epoch(node: NodeFactory, con
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch, epoch=batch.epoch + 1))), now)
     assert witness.keeper.ignored[IMPLAUSIBLE] == 1
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch))), now)
-    assert witness.keeper.kept("a") == (a.sign_batch(batch),)
+    assert witness.keeper.checkpoints_of("a") == (a.sign_batch(batch),)
     witness.close()

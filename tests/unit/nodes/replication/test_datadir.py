@@ -13,18 +13,18 @@ from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.messages import Member, Register, unpack_register
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import (
     RegisterMissing,
     RegistersDiffer,
+    export_registers,
     initialise,
     rebuild_witness,
     register_path,
-    save_known,
-    with_advice,
+    with_rebuild_advice,
 )
-from nodes.replication.signed_checkpoints.issuer import how_to_refill
+from nodes.replication.signed_checkpoints.issuer import rollback_recovery_advice
 
 
 @dataclass(frozen=True)
@@ -71,7 +71,7 @@ class StoppedCluster:
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> StoppedCluster:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
     stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
     stopped_cluster.store_register("a", stopped_cluster.new_register)
@@ -95,7 +95,7 @@ def test_witness_rebuild_keeps_an_up_to_date_register(cluster: StoppedCluster) -
 
 
 def test_witness_rebuild_uses_a_saved_server_register_only_once(cluster: StoppedCluster) -> None:
-    save_known(cluster.config.server("a"), cluster.config.witness.data)
+    export_registers(cluster.config.server("a"), cluster.config.witness.data)
     assert rebuild_witness(cluster.config) == (False, ())
     newer_register = cluster.new_register._replace(epoch=9)
     cluster.store_register("a", newer_register)
@@ -168,7 +168,7 @@ def test_witness_rebuild_ignores_a_lost_server_named_only_in_an_outdated_proposa
 
 
 def test_rebuild_succeeds_if_one_server_has_never_stored_a_register(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
     stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
     stopped_cluster.store_register("a", stopped_cluster.old_register)
@@ -222,8 +222,11 @@ def test_rebuild_refuses_to_replace_another_clusters_register(cluster: StoppedCl
 
 
 def test_log_replacement_advice_says_to_check_for_an_in_sync_server_first(tmp_path: Path) -> None:
-    server = one_host(tmp_path / "a b", cluster_id="c", faculties=0).server("a")
-    for advice in str(with_advice(LogDamaged("damaged"), server)), how_to_refill(server.name, server.data):
+    server = single_host_config(tmp_path / "a b", cluster_id="c", faculties=0).server("a")
+    for advice in (
+        str(with_rebuild_advice(LogDamaged("damaged"), server)),
+        rollback_recovery_advice(server.name, server.data),
+    ):
         condition, _, commands = advice.partition("another server up and in sync")
         assert "may be the only copy" in condition
         assert f"--dir '{tmp_path}/a b'`" in commands

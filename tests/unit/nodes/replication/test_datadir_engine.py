@@ -12,13 +12,13 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
-from nodes.config.cluster import ConfigError, one_host
+from nodes.config.cluster import ConfigError, single_host_config
 from nodes.config.jetstream import JetStreamConfig
 from nodes.replication.datadir import initialise, open_log, register_path
 
 
 def test_engine_log_has_no_register_file_and_opens_only_with_its_engine(tmp_path: Path) -> None:
-    config_without_engine = one_host(tmp_path, cluster_id="c")
+    config_without_engine = single_host_config(tmp_path, cluster_id="c")
     config, server = (
         replace(config_without_engine, engine=JetStreamConfig(("nats://n:1",), "s")),
         config_without_engine.server("a"),

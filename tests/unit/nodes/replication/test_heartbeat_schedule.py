@@ -29,7 +29,7 @@ def later(now: ClockReading, us: int) -> ClockReading:
 
 
 def test_active_server_publishes_node_and_legacy_heartbeats(servers: SimulatedServers) -> None:
-    node_frame, legacy_frame = heartbeats(servers, "a").due(servers.now)
+    node_frame, legacy_frame = heartbeats(servers, "a").due_heartbeats(servers.now)
     node = servers.replica("a").node
     heartbeat = ServerHeartbeat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
     assert decode_node_beat(node_frame) == heartbeat
@@ -37,38 +37,38 @@ def test_active_server_publishes_node_and_legacy_heartbeats(servers: SimulatedSe
 
 
 def test_passive_server_publishes_no_legacy_heartbeat(servers: SimulatedServers) -> None:
-    [frame] = heartbeats(servers, "b").due(servers.now)
+    [frame] = heartbeats(servers, "b").due_heartbeats(servers.now)
     heartbeat = decode_node_beat(frame)
     assert heartbeat is not None
     assert (heartbeat.node, heartbeat.role, heartbeat.active) == ("b", "backup", False)
 
 
 def test_legacy_heartbeat_of_a_non_central_server_says_backup_even_if_primary(servers: SimulatedServers) -> None:
-    _, legacy_frame = heartbeats(servers, "a", is_central=False).due(servers.now)
+    _, legacy_frame = heartbeats(servers, "a", is_central=False).due_heartbeats(servers.now)
     assert legacy_frame.startswith(b"HB_ALIVE:BACKUP ")
 
 
 def test_node_heartbeat_is_sent_every_interval_and_the_legacy_one_every_second(servers: SimulatedServers) -> None:
     schedule, now = heartbeats(servers, "a"), servers.now
-    assert len(schedule.due(now)) == 2
+    assert len(schedule.due_heartbeats(now)) == 2
     assert schedule.next_us == now.boot_us + INTERVAL_US
-    assert schedule.due(later(now, INTERVAL_US - 1)) == []
-    assert len(schedule.due(later(now, INTERVAL_US))) == 1
-    assert len(schedule.due(later(now, ALIVE_US))) == 2
+    assert schedule.due_heartbeats(later(now, INTERVAL_US - 1)) == []
+    assert len(schedule.due_heartbeats(later(now, INTERVAL_US))) == 1
+    assert len(schedule.due_heartbeats(later(now, ALIVE_US))) == 2
 
 
 def test_passive_server_sends_heartbeats_less_often(servers: SimulatedServers) -> None:
     replica, now = servers.replica("b"), ClockReading(0, 0)
     schedule = HeartbeatSchedule("b", ENDPOINT, replica, INTERVAL_US, is_central=False, passive_us=4 * INTERVAL_US)
-    assert [len(schedule.due(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
+    assert [len(schedule.due_heartbeats(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
 
 
 def test_hasten_makes_a_heartbeat_due_at_once(servers: SimulatedServers) -> None:
     schedule, now = heartbeats(servers, "a"), servers.now
-    schedule.due(now)
-    assert schedule.due(now) == []
-    schedule.hasten()
-    assert len(schedule.due(now)) == 1
+    schedule.due_heartbeats(now)
+    assert schedule.due_heartbeats(now) == []
+    schedule.make_due_now()
+    assert len(schedule.due_heartbeats(now)) == 1
 
 
 def test_r9_an_active_server_whose_disk_hangs_is_silent(servers: SimulatedServers) -> None:
@@ -77,5 +77,5 @@ def test_r9_an_active_server_whose_disk_hangs_is_silent(servers: SimulatedServer
     servers.run(replica.submit, None, NAME, RaiseAlert("OVERLOAD", None), servers.now)
     servers.cluster.run_until(lambda: not replica.may_send_heartbeats(servers.now), 1_000_000, "a write that hangs")
     assert replica.active
-    assert schedule.due(servers.now) == []
+    assert schedule.due_heartbeats(servers.now) == []
     assert schedule.next_us > servers.now.boot_us

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from es.log.base import LogWrite, NodeIdentity
 from es.log.memory import MemoryLog
 from es.replication.effects import PersistWrite
-from nodes.replication.log_writer import LogWriter, merged
+from nodes.replication.log_writer import LogWriter, merge_writes
 from tests.unit.replication.test_batch_chain import BATCHES, grow
 from tests.waiting import WITHIN_S
 
@@ -38,7 +38,7 @@ def test_merged_write_has_the_same_effect_as_the_separate_writes(steps: list[tup
         writes.append(
             LogWrite(step_batches, commit_seq=position if commits else None, records=((record, bytes([number])),))
         )
-    separate_log, merged_log = log_with(writes), log_with([merged(writes)])
+    separate_log, merged_log = log_with(writes), log_with([merge_writes(writes)])
     assert merged_log.head() == separate_log.head()
     assert merged_log.commit_seq() == separate_log.commit_seq()
     assert list(merged_log.batches()) == list(separate_log.batches())
@@ -49,13 +49,13 @@ def test_merged_write_has_the_same_effect_as_the_separate_writes(steps: list[tup
 def test_merged_write_applies_a_leading_truncation_first() -> None:
     new_epoch_batches = grow(2, BATCHES[0], epoch=2)
     writes = [LogWrite([new_epoch_batches[0]], truncate_after=3), LogWrite([new_epoch_batches[1]])]
-    log = log_with([LogWrite(BATCHES), merged(writes)])
+    log = log_with([LogWrite(BATCHES), merge_writes(writes)])
     assert list(log.batches()) == [BATCHES[0], *new_epoch_batches]
 
 
 def test_merging_a_truncation_after_other_writes_is_refused() -> None:
     with pytest.raises(AssertionError):
-        merged([LogWrite(BATCHES), LogWrite(truncate_after=3)])
+        merge_writes([LogWrite(BATCHES), LogWrite(truncate_after=3)])
 
 
 def test_queued_writes_are_merged_up_to_a_truncation_and_finished_at_close(tmp_path):

@@ -13,16 +13,16 @@ from es.codec import GENESIS_HASH
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import EmitBeacon, SendMessage
 from es.replication.messages import Ack, Beacon, Leaving, Member, Message, Mismatch, Register, pack, unpack
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.keys import principals
 from nodes.process.loop import Loop
 from nodes.process.loop import drain as sockets_drain
 from nodes.replication.peer_links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.authorization import NODES_ALONE, REPAIR, may_say_back
+from nodes.transport.authorization import NODES_ALONE, REPAIR, may_reply
 from nodes.transport.curve import OPEN
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 REGISTER = Register("c", 1, Member("a", "a1"), (Member("a", "a1"),), 1)
 
@@ -55,7 +55,7 @@ def readings() -> Iterator[int]:
 def test_beacon_is_timestamped_with_a_clock_reading_taken_after_receiving_it(
     tmp_path: Path, readings: Iterator[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
     context, inbox = sockets.context(), Inbox()
     loop = Loop(clock=lambda: ClockReading(next(readings), 0))
     authenticator = Authenticator(OPEN, loop, context, NODES_ALONE)
@@ -70,7 +70,7 @@ def test_beacon_is_timestamped_with_a_clock_reading_taken_after_receiving_it(
     sent_us = 0
     while not inbox.received:
         sent_us += 1
-        links["a"].emit(EmitBeacon(Beacon(REGISTER, 0, GENESIS_HASH, 0, 0, sent_us)))
+        links["a"].send_beacon(EmitBeacon(Beacon(REGISTER, 0, GENESIS_HASH, 0, 0, sent_us)))
         loop.turn(Idle())
     assert isinstance(inbox.received[0][0], Beacon)
     assert inbox.received[0][1] > drained_at[-1]
@@ -81,7 +81,7 @@ def test_beacon_is_timestamped_with_a_clock_reading_taken_after_receiving_it(
 
 
 def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
     context, loop, inbox = sockets.context(), Loop(), Inbox()
     links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
     backup_socket = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
@@ -93,7 +93,7 @@ def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
         while len(inbox.received) == count_before:
             loop.turn(Idle())
         undelivered_before = links.ignored["peer gone"]
-        links.tell(SendMessage("b", Mismatch("c", 1, GENESIS_HASH, 1, GENESIS_HASH)))
+        links.send_to_peer(SendMessage("b", Mismatch("c", 1, GENESIS_HASH, 1, GENESIS_HASH)))
         return links.ignored["peer gone"] == undelivered_before
 
     assert not is_reachable_after_ack("another")
@@ -105,7 +105,7 @@ def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
 
 
 def test_handover_notice_reaches_a_backup_to_which_the_primary_has_not_reconnected(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
     context, loop, inbox = sockets.context(), Loop(), Inbox()
     links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
     # The backup is connected to the primary, but nothing listens on the backup's own repair port.
@@ -116,12 +116,12 @@ def test_handover_notice_reaches_a_backup_to_which_the_primary_has_not_reconnect
         loop.turn(Idle())
 
     notice = Leaving("c", 1, Member("a", "a1"))
-    links.tell(SendMessage("b", notice))
+    links.send_to_peer(SendMessage("b", notice))
 
     assert links.ignored["link full"] == 0
     assert backup_socket.poll(60_000)
     assert unpack(backup_socket.recv()) == notice
-    assert may_say_back(REPAIR, principals.server("a"), notice)
+    assert may_reply(REPAIR, principals.server("a"), notice)
     backup_socket.close()
     links.close()
     loop.close()

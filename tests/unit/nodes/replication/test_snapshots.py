@@ -22,7 +22,7 @@ from es.log.snapshot import SnapshotUnusable, catch_up
 from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from es.testing.example_ledger import Ledger
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.keys import principals
 from nodes.keys.key_management import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
@@ -58,7 +58,7 @@ def write_log(path: Path, amount: int = 1) -> None:
 
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
-    config = one_host(tmp_path, cluster_id="campus", faculties=0)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=0)
     create_keys(config.keys, "a", "b")
     write_log(config.server("a").data)
     return config
@@ -78,7 +78,7 @@ def log(config: ClusterConfig) -> Iterator[LmdbLog]:
 def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
     """The snapshot files of server a, with a snapshot after 20 events."""
     keys = SigningKeys(config.keys, "a")
-    files, state = SnapshotFiles(config.server("a").data, keys.of("a")), Fold([Ledger()])
+    files, state = SnapshotFiles(config.server("a").data, keys.public_keys_of("a")), Fold([Ledger()])
     catch_up(state, log, 20)
     files.write(state, log, keys.seed)
     return files

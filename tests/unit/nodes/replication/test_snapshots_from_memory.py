@@ -11,7 +11,7 @@ from es.log.snapshot import catch_up, encode_state
 from es.replication import digests
 from es.replication.fold import Fold
 from es.testing.example_ledger import Ledger
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.digests import hashing_process
 from nodes.replication.snapshots import from_memory
@@ -50,7 +50,7 @@ class Server:
     def __init__(self, config, log):
         self.log, self.batches = log, list(log.batches())
         self.keys = SigningKeys(config.keys, "a")
-        self.files = SnapshotFiles(config.server("a").data, self.keys.of("a"))
+        self.files = SnapshotFiles(config.server("a").data, self.keys.public_keys_of("a"))
         application = APPLICATION._replace(read_models=[Timestamps()])
         self.snapshots = SnapshotManager(config, config.server("a"), application, self.keys)
 
@@ -58,7 +58,7 @@ class Server:
         state = Fold([Ledger()])
         catch_up(state, self.log, seq)
         # The last three batches are still in the chain's memory, and two of them have not been passed on.
-        return self.snapshots.fork(state, self.batches[seq - 1].hash, self.batches[seq - 3 : seq])
+        return self.snapshots.fork_digest_process(state, self.batches[seq - 1].hash, self.batches[seq - 3 : seq])
 
     def finish(self, fork, commit_seq):
         wait_for(lambda: fork.exit_status() is not None, "the fork has exited")
@@ -80,7 +80,7 @@ class Server:
 @pytest.fixture
 def server(tmp_path, monkeypatch):
     monkeypatch.setattr(digests, "SNAPSHOT_EVENTS", 10)
-    config = one_host(tmp_path, cluster_id="campus", faculties=0)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=0)
     create_keys(config.keys, "a", "b")
     write_log(config.server("a").data)
     with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:

@@ -9,7 +9,7 @@ from structlog.testing import capture_logs
 
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.process.logs import READING
 from nodes.replication.datadir import open_log
 from tests.contract.chains import chain
@@ -20,7 +20,7 @@ BATCHES = 40_000
 
 def test_server_logs_its_progress_while_reading_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.verify.HEARD_EVERY_MS", 10)
-    config = one_host(tmp_path, cluster_id="campus", faculties=0)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=0)
     server = config.server("a")
     log = LmdbLog.create(server.data, NodeIdentity(config.cluster_id, server.name, "a1"))
     log.write(LogWrite(chain(BATCHES, events=1)))

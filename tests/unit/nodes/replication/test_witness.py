@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.process.loop import Loop
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import initialise, register_path
@@ -15,14 +15,14 @@ from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.authorization import NODES_ALONE
 from nodes.transport.curve import OPEN
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 
 
 def test_restarted_witness_saves_its_register_again_before_serving(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After a crash between the rename and the directory flush, a power cut could still undo the last save."""
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
     initialise(config)
     path = register_path(config.witness.data)
     stored_record = witness_state_file.load(path)

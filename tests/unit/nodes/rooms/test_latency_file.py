@@ -26,7 +26,7 @@ def write_samples(directory: Path, *us: int, file_bytes: int = latency_file.FILE
     for duration_us in us:
         add(writer, duration_us)
     writer.close()
-    assert writer.lost == 0
+    assert writer.lost_count == 0
 
 
 def read(directory: Path) -> list[LatencySample]:
@@ -104,7 +104,7 @@ def test_samples_beyond_the_pending_limit_are_dropped_and_counted(tmp_path: Path
     other_end = open_when_writer_reads(tmp_path / FILE_NAME)
     for us in range(1, 10):
         add(writer, us)
-    assert writer.lost == 4
+    assert writer.lost_count == 4
     os.close(other_end)
     writer.close()
     assert [sample.us for sample in read(tmp_path)] == [0, 1, 2, 3, 4, 5]
@@ -134,10 +134,10 @@ def test_failed_write_loses_only_its_own_samples(tmp_path: Path, monkeypatch: py
     monkeypatch.setattr(latency_file, "FileIO", FullDiskFile)
     writer = LatencyFileWriter(tmp_path)
     add(writer, 1)
-    while writer.lost == 0:
+    while writer.lost_count == 0:
         os.sched_yield()
     is_full[0] = False
     add(writer, 2)
     writer.close()
-    assert writer.lost == 1
+    assert writer.lost_count == 1
     assert [sample.us for sample in read(tmp_path)] == [2]

@@ -10,7 +10,7 @@ from es.log.lmdb_log import LmdbLog
 from nodes.keys.allow_list import AllowList
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import KINDS
-from ops.config.directory import next_config
+from ops.config.directory import load_next_start_config
 from tests.unit.ops.command import aulario
 
 A, B, WITNESS = (f"--machine={name}=127.0.0.{number}" for name, number in (("a", 11), ("b", 12), ("witness", 13)))
@@ -159,7 +159,7 @@ def test_a_nats_cluster_has_no_witness_bundle(tmp_path):
     run(tmp_path, "init", A, B, "--faculties", 1, "--nats", "nats://127.0.0.1:1", "--nats-credentials", "account.creds")
     assert {path.name for path in tmp_path.glob("*.bundle")} == {"a.bundle", "b.bundle"}
     run(tmp_path, "join", "b.bundle")
-    config = next_config(tmp_path / "cluster")
+    config = load_next_start_config(tmp_path / "cluster")
     assert config.engine.credentials.read_text() == "credentials"
     assert (config.witness.data.exists(), config.faculty(1).data.exists()) == (False, True)
 

@@ -18,14 +18,20 @@ from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.replication.messages import Member, unpack_register
 from nodes.config.cluster import BASE_PORTS, ConfigError
-from nodes.config.file import render
+from nodes.config.file import render_toml
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.rooms.faculty.io_shell import settings_of
-from ops.cluster.prometheus.command import listen_port as prometheus_port
+from ops.cluster.prometheus.command import prometheus_port as prometheus_port
 from ops.config import directory as cluster_dir
-from ops.config.directory import is_on_trial, prepare, run_directory, term_on, write_whole
-from ops.config.web_address import listen_port as page_port
+from ops.config.directory import (
+    prepare_cluster,
+    run_directory,
+    term_name_for_date,
+    uses_local_nats_engine,
+    write_file_atomically,
+)
+from ops.config.web_address import web_port as page_port
 from tests.unit.ops.command import REPOSITORY, aulario
 
 
@@ -172,16 +178,16 @@ def test_validate_warns_about_an_empty_file(tmp_path: Path, text: str) -> None:
     ],
 )  # fmt: skip
 def test_term_is_named_after_its_half_of_the_year(day: date, term: str) -> None:
-    assert term_on(day) == term
+    assert term_name_for_date(day) == term
 
 
 def test_default_term_is_derived_from_the_cluster_creation_date_and_stored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def term_of(name: str) -> str:
-        return prepare(tmp_path / name, overrides={}).term
+        return prepare_cluster(tmp_path / name, overrides={}).term
 
-    monkeypatch.setattr(cluster_dir, "term_on", lambda _: "2031-1")
+    monkeypatch.setattr(cluster_dir, "term_name_for_date", lambda _: "2031-1")
     assert term_of("new") == "2031-1"
     monkeypatch.undo()
     assert term_of("new") == "2031-1"
@@ -192,7 +198,7 @@ def test_default_term_is_derived_from_the_cluster_creation_date_and_stored(
 
 def test_new_clusters_default_to_async_and_older_clusters_alternate_patterns(tmp_path: Path) -> None:
     def patterns(name: str, **options: Any) -> list[str]:
-        return [faculty.pattern for faculty in prepare(tmp_path / name, overrides={}, **options).faculties]
+        return [faculty.pattern for faculty in prepare_cluster(tmp_path / name, overrides={}, **options).faculties]
 
     assert patterns("new", faculties=3) == ["async"] * 3
     assert patterns("new", faculties=4) == ["async"] * 4, "an added faculty uses the same pattern"
@@ -207,8 +213,8 @@ def test_new_clusters_default_to_async_and_older_clusters_alternate_patterns(tmp
 
 def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path) -> None:
     def in_effect(name: str, **options: Any) -> list[bool]:
-        config = prepare(tmp_path / name, overrides={}, **options)
-        added = [cluster_dir.additional_faculty(config, tmp_path / name, len(config.faculties) + 1, None)]
+        config = prepare_cluster(tmp_path / name, overrides={}, **options)
+        added = [cluster_dir.build_new_faculty_config(config, tmp_path / name, len(config.faculties) + 1, None)]
         return [settings_of(config, faculty).one_round_trip for faculty in (*config.faculties, *added)]
 
     assert in_effect("new", faculties=2) == [True] * 3
@@ -224,11 +230,11 @@ def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path)
 def test_full_exchange_option_is_saved_for_a_new_cluster_but_not_for_an_existing_one(tmp_path: Path) -> None:
     options = "--base-port", 20_000, "--faculties", 1, "--full-exchange"
     assert aulario("init", "--dir", tmp_path / "course", *options).returncode == 0
-    assert not prepare(tmp_path / "course", overrides={}).uses_one_round_trip
-    prepare(tmp_path / "new", base_port=20_000, faculties=1, overrides={})
+    assert not prepare_cluster(tmp_path / "course", overrides={}).uses_one_round_trip
+    prepare_cluster(tmp_path / "new", base_port=20_000, faculties=1, overrides={})
     assert aulario("init", "--dir", tmp_path / "new", *options).returncode == 2
-    assert not prepare(tmp_path / "new", one_round_trip=False, overrides={}).uses_one_round_trip
-    assert prepare(tmp_path / "new", overrides={}).uses_one_round_trip
+    assert not prepare_cluster(tmp_path / "new", one_round_trip=False, overrides={}).uses_one_round_trip
+    assert prepare_cluster(tmp_path / "new", overrides={}).uses_one_round_trip
 
 
 def test_faculty_added_later_gets_ports_from_the_base_port(tmp_path: Path) -> None:
@@ -239,17 +245,19 @@ def test_faculty_added_later_gets_ports_from_the_base_port(tmp_path: Path) -> No
     assert settings["faculties"][1]["endpoint"] == "tcp://127.0.0.1:20102"
     assert settings["faculties"][1]["http"] == "http://127.0.0.1:20031"
 
-    config = prepare(tmp_path, faculties=3, overrides={})
+    config = prepare_cluster(tmp_path, faculties=3, overrides={})
     assert [faculty.endpoint for faculty in config.faculties] == [f"tcp://127.0.0.1:2010{i}" for i in (1, 2, 3)]
-    moved = prepare(tmp_path, base_port=30_000, faculties=3, overrides={})
+    moved = prepare_cluster(tmp_path, base_port=30_000, faculties=3, overrides={})
     assert (moved.base_port, moved.faculty(3).endpoint) == (30_000, "tcp://127.0.0.1:30103")
     with pytest.raises(ConfigError, match="faculty 88 does not fit the 200 ports from 20000"):
-        prepare(tmp_path, faculties=88, overrides={})
+        prepare_cluster(tmp_path, faculties=88, overrides={})
 
 
 @pytest.mark.parametrize("base_port", [None, 20_000])
 def test_maximum_number_of_servers_gets_distinct_ports(tmp_path: Path, base_port: int | None) -> None:
-    config = prepare(tmp_path, servers=MEMBERS_MAX, base_port=base_port, overrides={})  # no two endpoints are equal
+    config = prepare_cluster(
+        tmp_path, servers=MEMBERS_MAX, base_port=base_port, overrides={}
+    )  # no two endpoints are equal
     assert [server.name for server in config.servers] == [*"abcdefg"]
     ports = {int(endpoint.rpartition(":")[2]) for _, endpoint in config.endpoints()}
     assert not ports & {page_port(config), prometheus_port(config)}
@@ -267,11 +275,11 @@ def test_servers_option_that_contradicts_the_cluster_is_refused(tmp_path: Path) 
 
 
 def test_engine_option_applies_only_to_a_new_cluster_and_follows_the_base_port(tmp_path: Path) -> None:
-    config = prepare(tmp_path / "nats", engine=True, base_port=20_000, overrides={})
-    assert is_on_trial(config)
-    moved = prepare(tmp_path / "nats", base_port=30_000, overrides={})
+    config = prepare_cluster(tmp_path / "nats", engine=True, base_port=20_000, overrides={})
+    assert uses_local_nats_engine(config)
+    moved = prepare_cluster(tmp_path / "nats", base_port=30_000, overrides={})
     assert moved.engine is not None and moved.engine.urls == ("nats://127.0.0.1:30026",)
-    prepare(tmp_path / "pair", overrides={})
+    prepare_cluster(tmp_path / "pair", overrides={})
     refused = aulario("up", "--dir", tmp_path / "pair", "--engine")
     assert (refused.returncode, "--engine is for a new cluster" in refused.stderr) == (2, True)
 
@@ -307,8 +315,8 @@ def test_validate_and_show_use_the_next_configuration_unless_running_is_given(tm
     not_running = aulario("config", "show", *cluster, "--running")
     assert (not_running.returncode, not_running.stdout) == (1, "")
     run_directory(tmp_path).mkdir()
-    before = prepare(tmp_path, overrides={})
-    write_whole(run_directory(tmp_path) / "cluster.toml", render(before, tmp_path))
+    before = prepare_cluster(tmp_path, overrides={})
+    write_file_atomically(run_directory(tmp_path) / "cluster.toml", render_toml(before, tmp_path))
     stale = aulario("config", "show", *cluster, "--running")
     assert (stale.returncode, stale.stdout) == (1, ""), "a killed `up` left this file behind"
     up = DirectoryLock(run_directory(tmp_path))
@@ -385,9 +393,12 @@ def test_concurrent_init_commands_create_one_cluster(tmp_path: Path) -> None:
 
 def test_init_is_refused_while_another_command_holds_the_lock(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_dir, "ALONE_WITHIN_S", 0.0)
-    with cluster_dir.alone_in(tmp_path), pytest.raises(ConfigError, match="another command is creating a cluster in"):
-        cluster_dir.prepare(tmp_path, overrides={})
-    assert cluster_dir.prepare(tmp_path, overrides={}).servers
+    with (
+        cluster_dir.lock_cluster_directory(tmp_path),
+        pytest.raises(ConfigError, match="another command is creating a cluster in"),
+    ):
+        cluster_dir.prepare_cluster(tmp_path, overrides={})
+    assert cluster_dir.prepare_cluster(tmp_path, overrides={}).servers
 
 
 @pytest.mark.parametrize("command", ["up", "init"])

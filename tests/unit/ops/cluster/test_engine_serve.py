@@ -5,13 +5,13 @@ from __future__ import annotations
 import socket
 from urllib.parse import urlsplit
 
-from ops.config.directory import prepare
-from ops.lab.scratch_directory import free_base_port
+from ops.config.directory import prepare_cluster
+from ops.lab.scratch_directory import find_free_base_port
 from tests.unit.ops.command import aulario
 
 
 def test_a_second_server_is_refused_before_it_opens_the_store(tmp_path):
-    config = prepare(tmp_path, base_port=free_base_port(), faculties=1, engine=True, overrides={})
+    config = prepare_cluster(tmp_path, base_port=find_free_base_port(), faculties=1, engine=True, overrides={})
     url = urlsplit(config.engine.urls[0])
     with socket.create_server((url.hostname, url.port)):
         refused = aulario("engine", "serve", "--dir", tmp_path)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.jetstream_setup import program_path
+from ops.cluster.jetstream_setup import find_nats_server
 from ops.terminal.exit_codes import CommandExit
 
 
@@ -23,7 +23,7 @@ def test_old_nats_server_is_refused_with_its_version(
     program.chmod(0o755)
     monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
     if refusal is None:
-        assert program_path() == str(program)
+        assert find_nats_server() == str(program)
     else:
         with pytest.raises(CommandExit, match=refusal):
-            program_path()
+            find_nats_server()

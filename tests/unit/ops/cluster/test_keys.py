@@ -16,11 +16,11 @@ import click
 import pytest
 from click.testing import CliRunner, Result
 
-from nodes.keys.public_keys import new_keys, public_directory, public_name, save_allowed, save_public
+from nodes.keys.public_keys import new_keys, public_directory, public_key_file_name, save_allowed, save_public
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import faculty, principal, server
 from ops.cli import cli
-from ops.terminal.exit_codes import leave_with
+from ops.terminal.exit_codes import run_and_exit
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 
@@ -31,7 +31,7 @@ def aulario(*arguments: str | Path) -> Result:
     @click.command(context_settings={"ignore_unknown_options": True})
     @click.argument("words", nargs=-1, type=click.UNPROCESSED)
     def main(words: tuple[str, ...]) -> None:
-        leave_with(lambda: cli.main(words, prog_name="aulario", standalone_mode=False))
+        run_and_exit(lambda: cli.main(words, prog_name="aulario", standalone_mode=False))
 
     return CliRunner().invoke(main, [*map(str, arguments)])
 
@@ -330,7 +330,7 @@ def test_key_change_is_reported_on_stderr_if_stdout_is_full(cluster: Path, tmp_p
     public = new_keys(faculty(2), "2001-01-01T00:00:00Z").public
     save_public(tmp_path, public)
     argument = {
-        "new": "operator:ana", "allow": str(public_directory(tmp_path) / public_name(public)),
+        "new": "operator:ana", "allow": str(public_directory(tmp_path) / public_key_file_name(public)),
         "revoke": "faculty:1", "rotate": "server:a",
     }[verb]  # fmt: skip
     with open("/dev/full", "wb") as full:

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import ConfigError, one_host
+from nodes.config.cluster import ConfigError, single_host_config
 from nodes.config.file import load
 from nodes.config.jetstream import JetStreamConfig
 from ops.cluster import jetstream_setup
-from ops.cluster.status_polling import assemble, process_names
-from ops.lab.scratch_directory import free_base_port
+from ops.cluster.status_polling import build_cluster_status, urls_by_process_name
+from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import CommandExit
 from tests.unit.ops.command import aulario
 
@@ -29,8 +29,8 @@ SECRET = "s3cret"
     ],
 )
 def test_status_masks_passwords_and_tokens(tmp_path: Path, url: str, masked: str) -> None:
-    config = replace(one_host(tmp_path, cluster_id="c"), engine=JetStreamConfig((url,), "s"))
-    assert assemble(config, dict.fromkeys(process_names(config)))["engine"]["urls"] == (masked,)
+    config = replace(single_host_config(tmp_path, cluster_id="c"), engine=JetStreamConfig((url,), "s"))
+    assert build_cluster_status(config, dict.fromkeys(urls_by_process_name(config)))["engine"]["urls"] == (masked,)
     assert SECRET not in repr(config)
 
 
@@ -48,7 +48,7 @@ def test_an_invalid_url_is_not_quoted(tmp_path: Path, urls: str) -> None:
 
 
 def test_commands_and_backups_mask_the_password(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    directory, port = tmp_path / "cluster", free_base_port()
+    directory, port = tmp_path / "cluster", find_free_base_port()
     assert aulario("init", "--dir", directory, "--base-port", port, "--faculties", 0).returncode == 0
     with (directory / "aulario.toml").open("a") as file:
         file.write(f'\n[engine]\nurls = ["nats://ana:{SECRET}@127.0.0.1:{port + 190}"]\n')

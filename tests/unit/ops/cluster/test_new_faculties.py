@@ -9,12 +9,12 @@ import pytest
 from nodes.config.cluster import LoggedSettings
 from nodes.imports.faculty_lookup import FacultyResolver
 from ops.cluster import launcher
-from ops.config.directory import prepare
-from ops.rooms.services.new_faculties import offer_faculties
+from ops.config.directory import prepare_cluster
+from ops.rooms.services.new_faculties import plan_new_faculties
 
 
 def new_cluster(directory, **options):
-    return prepare(directory, overrides={}, **{"faculties": 2, "base_port": 20_000} | options)
+    return prepare_cluster(directory, overrides={}, **{"faculties": 2, "base_port": 20_000} | options)
 
 
 @pytest.mark.parametrize(("unknown", "new", "typos"), [
@@ -37,14 +37,14 @@ def test_confirmed_faculty_name_is_added_although_it_resembles_an_existing_one()
 
 def test_new_faculties_get_ids_that_no_faculty_has_had(tmp_path):
     config = replace(new_cluster(tmp_path), logged=LoggedSettings(True, None, {3: "Nursing"}))
-    assert offer_faculties(config, [1, 5], {"Law": 1, "Music": 1}).planned == {6: "Law", 7: "Music"}
-    assert offer_faculties(config, [], {"Law": 1}).planned == {4: "Law"}
+    assert plan_new_faculties(config, [1, 5], {"Law": 1, "Music": 1}).planned == {6: "Law", 7: "Music"}
+    assert plan_new_faculties(config, [], {"Law": 1}).planned == {4: "Law"}
 
 
 @pytest.mark.parametrize(("is_active", "count", "message"), [(True, 61, "limit is 60"), (False, 1, "upgrade finish")])
 def test_no_faculty_is_offered_over_the_limit_or_before_the_activation(tmp_path, is_active, count, message):
     config = replace(new_cluster(tmp_path), logged=LoggedSettings(is_active))
-    offer = offer_faculties(config, [], {f"College {number}": 1 for number in range(count)})
+    offer = plan_new_faculties(config, [], {f"College {number}": 1 for number in range(count)})
     assert not offer.can_add
     assert message in offer.error
 
@@ -52,9 +52,9 @@ def test_no_faculty_is_offered_over_the_limit_or_before_the_activation(tmp_path,
 def test_faculties_are_grouped_to_fit_the_open_file_limit(monkeypatch):
     monkeypatch.setattr("resource.getrlimit", lambda _: (1_024, 2_048))
     separate = {f"faculty-{number}": ["faculty", str(number), "--dir", "d"] for number in range(1, 6)}
-    commands, members = launcher.faculty_processes(separate, shared=True)
+    commands, members = launcher.group_faculties_into_processes(separate, shared=True)
     assert {name: arguments[1:-2] for name, arguments in commands.items()} == {
         "faculties": ["1", "2"], "faculties-3": ["3", "4"], "faculty-5": ["5"],
     }  # fmt: skip
     assert members == {"faculties": ["faculty-1", "faculty-2"], "faculties-3": ["faculty-3", "faculty-4"]}
-    assert launcher.faculty_processes(separate, shared=False) == (separate, {})
+    assert launcher.group_faculties_into_processes(separate, shared=False) == (separate, {})

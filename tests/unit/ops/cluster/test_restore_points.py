@@ -10,8 +10,8 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.config.directory import next_config
-from ops.log.backup_directory import read_marker
+from ops.config.directory import load_next_start_config
+from ops.log.backup_directory import read_completion_marker
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.cluster.test_bundles import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
@@ -28,7 +28,7 @@ class BackedUp(NamedTuple):
 def backed_up(tmp_path):
     """A stopped cluster with two bookings, and its backup."""
     run(tmp_path, "init", "--faculties", 1)
-    config, driver = next_config(tmp_path / "cluster"), Driver(RoomsMachine(default_catalog()))
+    config, driver = load_next_start_config(tmp_path / "cluster"), Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, term=config.term)
     first_booking_seq = driver.batches[-1].last_seq
@@ -47,7 +47,7 @@ def allocations(home, directory):
 
 def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(backed_up):
     home = backed_up.home
-    old_cluster_id = read_marker(home / "backup").cluster_id
+    old_cluster_id = read_completion_marker(home / "backup").cluster_id
     run(home, "restore", "backup", "--dir", "new", "--at", backed_up.first_booking_seq)
     assert [row["transaction_id"] for row in allocations(home, "new")] == ["t1"]
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.status import _role, _table_rows
+from ops.cluster.status import _role_csv_field, _table_rows
 from tests.unit.log.test_directory_lock import held
 from tests.unit.ops.command import aulario
 
@@ -25,7 +25,7 @@ from tests.unit.ops.command import aulario
 def test_csv_role_column_of_a_witness_or_faculty_names_the_primary(
     status: dict[str, object], expected: str | None
 ) -> None:
-    assert _role(status) == expected
+    assert _role_csv_field(status) == expected
 
 
 @pytest.mark.parametrize("field", ["primary", "follows"])

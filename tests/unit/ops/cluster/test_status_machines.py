@@ -8,14 +8,14 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 
-from nodes.config.cluster import PROFILES, one_host
+from nodes.config.cluster import PROFILES, single_host_config
 from nodes.config.digests import process_digests, server_digests
-from nodes.config.file import load, render
+from nodes.config.file import load, render_toml
 from nodes.config.term_dates import TermDatesConfig
 from nodes.config.web_interfaces import web_interfaces
 from ops.cluster import status_polling
 from ops.cluster.status import status
-from ops.config.machines import with_hosts
+from ops.config.machines import config_with_hosts
 from ops.terminal.exit_codes import CommandExit
 
 THREE_MACHINES = {"a": "127.0.0.2", "b": "127.0.0.3", "witness": "127.0.0.4"}
@@ -25,8 +25,10 @@ class Cluster:
     """A healthy cluster's reports, which a test changes or removes before it runs the command."""
 
     def __init__(self, directory, monkeypatch, hosts, faculties=1):
-        config = one_host(directory, cluster_id="c", faculties=faculties, base_port=20_000)
-        (directory / "aulario.toml").write_text(render(with_hosts(config, hosts) if hosts else config, directory))
+        config = single_host_config(directory, cluster_id="c", faculties=faculties, base_port=20_000)
+        (directory / "aulario.toml").write_text(
+            render_toml(config_with_hosts(config, hosts) if hosts else config, directory)
+        )
         self.directory = directory
         self.config = config = load(directory / "aulario.toml", {}, {})
         server = {"kind": "server", "ready": True, "in_sync": ["a", "b"]}
@@ -37,7 +39,7 @@ class Cluster:
             "witness": {"kind": "witness", "in_sync": ["a", "b"], "configuration_digests": process_digests(config)},
             "faculty-1": {"kind": "faculty", "id": 1, "follows": "a"},
         }
-        self.names = {url: name for name, url in status_polling.process_names(config).items()}
+        self.names = {url: name for name, url in status_polling.urls_by_process_name(config).items()}
         for interface in web_interfaces(config):
             self.reports[f"web-{interface.name}"] = {"kind": "web", "ready": True}
             self.names[interface.http] = f"web-{interface.name}"
@@ -90,7 +92,7 @@ def test_local_file_decides_which_of_two_servers_differs(cluster, name):
 
 
 def test_paths_do_not_affect_the_digests(tmp_path):
-    here, there = (one_host(tmp_path / name, cluster_id="c", faculties=1, base_port=20_000) for name in "12")
+    here, there = (single_host_config(tmp_path / name, cluster_id="c", faculties=1, base_port=20_000) for name in "12")
     assert server_digests(here) == server_digests(there)
 
 

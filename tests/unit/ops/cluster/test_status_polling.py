@@ -8,11 +8,18 @@ from typing import Any
 
 import pytest
 
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.config.jetstream import JetStreamConfig
-from ops.cluster.status_polling import assemble, fetch_status, label, not_ours, process_names, unreadiness
+from ops.cluster.status_polling import (
+    build_cluster_status,
+    describe_pid_mismatches,
+    fetch_status,
+    process_label,
+    urls_by_process_name,
+    why_cluster_not_ready,
+)
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import aulario, spawn, wait_for
 
 Answers = dict[str, dict[str, Any] | None]
@@ -20,7 +27,7 @@ Answers = dict[str, dict[str, Any] | None]
 
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
-    return one_host(tmp_path, cluster_id="c", faculties=2, base_port=20_000)
+    return single_host_config(tmp_path, cluster_id="c", faculties=2, base_port=20_000)
 
 
 @pytest.fixture
@@ -39,7 +46,7 @@ def answers() -> Answers:
 def test_cluster_status_has_the_fields_of_the_ready_line(
     config: ClusterConfig, answers: Answers, tmp_path: Path
 ) -> None:
-    ready = assemble(config, answers)
+    ready = build_cluster_status(config, answers)
     assert [server["name"] for server in ready["servers"]] == ["a", "b"]
     required_fields = {"name", "pid", "requests", "heartbeats", "data", "http", "role", "epoch", "seq", "in_sync"}
     assert required_fields <= ready["servers"][0].keys()
@@ -47,20 +54,20 @@ def test_cluster_status_has_the_fields_of_the_ready_line(
     assert {"pid", "data", "endpoint", "http"} <= ready["witness"].keys()
     assert [faculty["pattern"] for faculty in ready["faculties"]] == ["async", "lbb"]
     assert {"id", "pid", "pattern", "endpoint", "http"} <= ready["faculties"][0].keys()
-    assert [label(process) for process in (*ready["servers"], ready["witness"], *ready["faculties"])] == [
-        *process_names(config)
+    assert [process_label(process) for process in (*ready["servers"], ready["witness"], *ready["faculties"])] == [
+        *urls_by_process_name(config)
     ]
 
 
 def test_process_of_an_older_release_has_no_version(config: ClusterConfig, answers: Answers) -> None:
     answers["server-a"] = {**(answers["server-a"] or {}), "version": "0.2.1"}
-    assert [server["version"] for server in assemble(config, answers)["servers"]] == ["0.2.1", None]
+    assert [server["version"] for server in build_cluster_status(config, answers)["servers"]] == ["0.2.1", None]
 
 
 def test_cluster_is_ready_with_one_primary_in_sync_backups_and_following_faculties(
     config: ClusterConfig, answers: Answers
 ) -> None:
-    assert unreadiness(assemble(config, answers)) is None
+    assert why_cluster_not_ready(build_cluster_status(config, answers)) is None
 
 
 def test_engine_cluster_has_no_witness_and_uses_each_servers_ready_flag(
@@ -68,13 +75,13 @@ def test_engine_cluster_has_no_witness_and_uses_each_servers_ready_flag(
 ) -> None:
     config = replace(config, engine=JetStreamConfig(("nats://n:1",), "s"))
     engine_fields = {"in_sync": ["a", "engine"], "ready": True}
-    answers = {name: {**(answers[name] or {}), **engine_fields} for name in process_names(config)}
-    observed = assemble(config, answers)
+    answers = {name: {**(answers[name] or {}), **engine_fields} for name in urls_by_process_name(config)}
+    observed = build_cluster_status(config, answers)
     assert "witness" not in observed
     assert observed["engine"] == {"urls": ("nats://n:1",), "stream": "s"}
-    assert unreadiness(observed) is None
+    assert why_cluster_not_ready(observed) is None
     answers["server-b"] = {**(answers["server-b"] or {}), "ready": False}
-    assert unreadiness(assemble(config, answers)) == "not in sync: b"
+    assert why_cluster_not_ready(build_cluster_status(config, answers)) == "not in sync: b"
 
 
 @pytest.mark.parametrize(
@@ -99,29 +106,29 @@ def test_cluster_that_is_not_ready_reports_the_reason(
     config: ClusterConfig, answers: Answers, process: str, changed_fields: dict[str, Any], reason: str
 ) -> None:
     answers[process] = {**(answers[process] or {}), **changed_fields}
-    assert unreadiness(assemble(config, answers)) == reason
+    assert why_cluster_not_ready(build_cluster_status(config, answers)) == reason
 
 
 def test_status_from_a_process_with_another_pid_is_reported(config: ClusterConfig, answers: Answers) -> None:
-    observed = assemble(config, answers)
+    observed = build_cluster_status(config, answers)
     pids = {name: answer["pid"] for name, answer in answers.items() if answer is not None}
-    assert not_ours(observed, pids) is None
+    assert describe_pid_mismatches(observed, pids) is None
     http = observed["faculties"][0]["http"]
-    message = not_ours(observed, pids | {"faculty-1": 4_000_000})
+    message = describe_pid_mismatches(observed, pids | {"faculty-1": 4_000_000})
     assert message == f"faculty-1's port is in use by process {pids['faculty-1']} at {http}"
 
 
 def test_process_without_the_cluster_id_is_reported_as_foreign(config: ClusterConfig, answers: Answers) -> None:
     assert answers["faculty-1"] is not None
     del answers["faculty-1"]["cluster_id"]
-    observed = assemble(config, answers)
+    observed = build_cluster_status(config, answers)
     first, second = observed["faculties"]
     assert (first["alive"], first["pid"], first["follows"], first["foreign"]) == (False, None, None, "faculty 1")
     assert (second["alive"], second["foreign"]) == (True, None)
 
 
 def test_status_shows_another_clusters_process_on_the_same_port_as_foreign(tmp_path: Path) -> None:
-    base_port, stderr_file = free_base_port(), tmp_path / "said"
+    base_port, stderr_file = find_free_base_port(), tmp_path / "said"
     for name in ("one", "two"):
         assert aulario("init", "--dir", tmp_path / name, "--base-port", base_port, "--faculties", 1).returncode == 0
     other_config = config_in_force(tmp_path / "one")
@@ -146,6 +153,6 @@ def test_status_shows_another_clusters_process_on_the_same_port_as_foreign(tmp_p
 
 
 def test_a_silent_process_is_not_alive_and_has_no_pid(config: ClusterConfig, answers: Answers) -> None:
-    observed = assemble(config, {**answers, "server-a": None})
+    observed = build_cluster_status(config, {**answers, "server-a": None})
     assert (observed["servers"][0]["alive"], observed["servers"][0]["pid"]) == (False, None)
-    assert unreadiness(observed) == "no answer from server-a"
+    assert why_cluster_not_ready(observed) == "no answer from server-a"

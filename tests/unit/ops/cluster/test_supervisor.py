@@ -17,9 +17,9 @@ import pytest
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
 from ops.cluster.status_polling import fetch_status
-from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, pause_after
-from ops.config.directory import config_in_force, write_whole
-from ops.lab.scratch_directory import free_base_port
+from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s
+from ops.config.directory import config_in_force, write_file_atomically
+from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import CommandExit
 from tests.process.running_cluster import wait_for_exit
 from tests.unit.ops.command import REPOSITORY, aulario
@@ -28,7 +28,7 @@ from tests.waiting import WITHIN_S
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Path:
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port(), "--faculties", 1).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port(), "--faculties", 1).returncode == 0
     return tmp_path
 
 
@@ -67,7 +67,7 @@ def test_killed_child_can_be_revived(supervised: SupervisedWitness) -> None:
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     first = supervisor.pids()["witness"]
     os.kill(first, signal.SIGKILL)
-    supervisor.revive("witness")
+    supervisor.restart_killed("witness")
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     assert [started["witness"] for started in supervised.pids] == [first, supervisor.pids()["witness"]]
     assert supervisor.pids()["witness"] != first
@@ -80,7 +80,7 @@ def test_child_death_ends_the_readiness_wait_without_a_restart(supervised: Super
     with pytest.raises(CommandExit, match="witness was killed by SIGKILL") as raised:
         supervisor.await_ready(lambda: "never", WITHIN_S)
     assert raised.value.exit_code == 3
-    assert supervisor.turn() == []
+    assert supervisor.poll_exited() == []
     assert len(supervised.pids) == 1
 
 
@@ -114,8 +114,8 @@ def test_restart_brings_back_a_killed_child(supervised: SupervisedWitness) -> No
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
     ended_names: list[str] = []
     while len(supervised.pids) == 1:
-        ended_names += supervisor.turn()
-        assert supervisor.restart() == []
+        ended_names += supervisor.poll_exited()
+        assert supervisor.restart_due_processes() == []
     assert ended_names == ["witness"]
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
 
@@ -131,12 +131,17 @@ def test_usage_and_integrity_errors_are_not_restarted(exit_status: int, needs_op
 def test_restart_backoff_doubles_and_resets_after_a_long_run() -> None:
     pause_s, pauses_s = 0.0, []
     for _ in range(8):
-        pause_s = pause_after(pause_s, lived_s=0.4)
+        pause_s = next_restart_delay_s(pause_s, lived_s=0.4)
         pauses_s.append(pause_s)
     assert pauses_s == [1, 2, 4, 8, 16, 30, 30, 30]
-    assert pause_after(30, lived_s=29) == 30
-    assert pause_after(30, lived_s=31) == pause_after(2, lived_s=6) == pause_after(0, lived_s=6) == 1
-    assert pause_after(2, lived_s=4) == 4
+    assert next_restart_delay_s(30, lived_s=29) == 30
+    assert (
+        next_restart_delay_s(30, lived_s=31)
+        == next_restart_delay_s(2, lived_s=6)
+        == next_restart_delay_s(0, lived_s=6)
+        == 1
+    )
+    assert next_restart_delay_s(2, lived_s=4) == 4
 
 
 def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path) -> None:
@@ -145,21 +150,21 @@ def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path)
     supervisor = Supervisor(cluster / "logs", started.append)
     supervisor.start({name: [*name.split("-"), "--dir", str(cluster)] for name in ("server-a", "witness")})
     try:
-        assert until(supervisor.turn) == ["server-a"]
-        assert supervisor.failure("server-a").exit_code == 4
-        assert supervisor.restarts_in_s("server-a") is None
+        assert until(supervisor.poll_exited) == ["server-a"]
+        assert supervisor.exit_error("server-a").exit_code == 4
+        assert supervisor.restart_delay_s("server-a") is None
         witness = config_in_force(cluster).witness.http
         assert until(lambda: [witness] if fetch_status(witness) else []) == [witness]
         os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-        assert until(supervisor.turn) == ["witness"]
-        assert supervisor.restarts_in_s("witness") == 1
+        assert until(supervisor.poll_exited) == ["witness"]
+        assert supervisor.restart_delay_s("witness") == 1
         while len(started) == 1:
-            assert supervisor.restart() == []
+            assert supervisor.restart_due_processes() == []
         assert started[1]["witness"] != started[0]["witness"]
         assert started[1]["server-a"] == started[0]["server-a"], "it was not started again, though it ended before"
         (cluster / "server-a" / "data.mdb").unlink()
-        supervisor.revive("server-a")
-        assert until(supervisor.turn) == ["server-a"], "an explicit revive starts it"
+        supervisor.restart_killed("server-a")
+        assert until(supervisor.poll_exited) == ["server-a"], "an explicit revive starts it"
     finally:
         supervisor.stop()
 
@@ -167,7 +172,7 @@ def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path)
 def test_failed_restart_is_reported_and_retried(cluster: Path) -> None:
     """This imitates a full disk, on which neither the child's log nor the process list can be written."""
     logs, pid_file = cluster / "logs", cluster / "processes"
-    supervisor = Supervisor(logs, lambda pids: write_whole(pid_file, repr(dict(pids))))
+    supervisor = Supervisor(logs, lambda pids: write_file_atomically(pid_file, repr(dict(pids))))
     supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
     partial = pid_file.with_suffix(f".{os.getpid()}.part")
     try:
@@ -175,21 +180,21 @@ def test_failed_restart_is_reported_and_retried(cluster: Path) -> None:
         os.kill(first, signal.SIGKILL)
         logs.rename(cluster / "elsewhere")
         partial.mkdir()
-        ended_names = until(supervisor.turn)
+        ended_names = until(supervisor.poll_exited)
         assert ended_names == ["witness"]
-        (refused,) = until(supervisor.restart)
+        (refused,) = until(supervisor.restart_due_processes)
         assert refused.startswith("could not restart witness: ") and "No such file" in refused
-        assert str(supervisor.failure("witness")) == "witness was killed by SIGKILL"
+        assert str(supervisor.exit_error("witness")) == "witness was killed by SIGKILL"
 
         logs.mkdir()
-        (refused,) = supervisor.restart()
+        (refused,) = supervisor.restart_due_processes()
         assert refused.startswith("could not write the process list: ")
         second = supervisor.pids()["witness"]
         assert second != first
         assert pid_file.read_text() == repr({"witness": first})
 
         partial.rmdir()
-        assert supervisor.restart() == []
+        assert supervisor.restart_due_processes() == []
         assert pid_file.read_text() == repr({"witness": second})
         assert supervisor.pids()["witness"] == second, "retrying the write must not restart the child"
     finally:

@@ -11,16 +11,16 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import one_host
-from ops.cluster.systemd_units import units
+from nodes.config.cluster import single_host_config
+from ops.cluster.systemd_units import build_units
 
 NAMES = ["l'aula", 'the "new" one', "100% $HOME", "back\\slash", "tab\there", "two\nlines", "año;", "caf\udce9"]
 
 
 def witness_unit(directory: Path) -> str:
-    config = one_host(directory, cluster_id="c")
+    config = single_host_config(directory, cluster_id="c")
     config.witness.data.mkdir(parents=True)
-    [unit] = units(config, directory)
+    [unit] = build_units(config, directory)
     return unit.text
 
 

@@ -22,18 +22,18 @@ def journal() -> FacultyJournal:
     """Return a journal with a confirmed transaction and two different requests under its id."""
     faculty_journal = FacultyJournal("2025-2")
     faculty_journal.checker = InvariantChecker()
-    faculty_journal.requested((3, "t1"), FIRST)
-    faculty_journal.requested((3, "t1"), OTHER)
-    assert faculty_journal.submitted(RESERVE)
-    faculty_journal.said(3, Proposal("t1", ("C1",), (), (), 99), 1)
-    assert faculty_journal.submitted(Answer("t1", 3, True))
-    faculty_journal.said(3, Result("t1", "ACCEPTED", None, None, ("C1",)), 2)
+    faculty_journal.record_program_request((3, "t1"), FIRST)
+    faculty_journal.record_program_request((3, "t1"), OTHER)
+    assert faculty_journal.record_faculty_message(RESERVE)
+    faculty_journal.check_server_reply(3, Proposal("t1", ("C1",), (), (), 99), 1)
+    assert faculty_journal.record_faculty_message(Answer("t1", 3, True))
+    faculty_journal.check_server_reply(3, Result("t1", "ACCEPTED", None, None, ("C1",)), 2)
     return faculty_journal
 
 
 def test_valid_replies_to_each_request_are_accepted(journal: FacultyJournal) -> None:
     for request, res in ((FIRST, UNKNOWN), (FIRST, ACCEPTED), (OTHER, CONFLICT), (OTHER, UNKNOWN), (FIRST, ACCEPTED)):
-        journal.told(3, request, res)
+        journal.check_program_reply(3, request, res)
 
 
 @pytest.mark.parametrize(
@@ -47,22 +47,22 @@ def test_valid_replies_to_each_request_are_accepted(journal: FacultyJournal) -> 
 def test_returning_another_requests_result_is_an_invariant_violation(
     journal: FacultyJournal, first: tuple[ProgramRequest, Res], second: tuple[ProgramRequest, Res]
 ) -> None:
-    journal.told(3, *first)
+    journal.check_program_reply(3, *first)
     with pytest.raises(InvariantViolation, match="A10"):
-        journal.told(3, *second)
+        journal.check_program_reply(3, *second)
 
 
 def test_conflict_reply_without_a_conflicting_request_is_an_invariant_violation(journal: FacultyJournal) -> None:
-    journal.requested((3, "t2"), FIRST._replace(transaction_id="t2"))
+    journal.record_program_request((3, "t2"), FIRST._replace(transaction_id="t2"))
     with pytest.raises(InvariantViolation, match="I5"):
-        journal.told(3, FIRST._replace(transaction_id="t2"), CONFLICT._replace(transaction_id="t2"))
+        journal.check_program_reply(3, FIRST._replace(transaction_id="t2"), CONFLICT._replace(transaction_id="t2"))
 
 
 def test_submission_that_matches_no_program_request_is_a_violation(journal: FacultyJournal) -> None:
-    assert not journal.submitted(RESERVE._replace(classrooms=2)), "a program contradicts itself"
+    assert not journal.record_faculty_message(RESERVE._replace(classrooms=2)), "a program contradicts itself"
     with pytest.raises(InvariantViolation, match="matches no program's request"):
-        journal.submitted(RESERVE._replace(classrooms=3))
+        journal.record_faculty_message(RESERVE._replace(classrooms=3))
     with pytest.raises(InvariantViolation, match="a retry changed its request"):
-        journal.submitted(RESERVE._replace(program_id=2))
+        journal.record_faculty_message(RESERVE._replace(program_id=2))
     with pytest.raises(InvariantViolation, match="contradicts the faculty's earlier answer"):
-        journal.submitted(Answer("t1", 3, False))
+        journal.record_faculty_message(Answer("t1", 3, False))

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from ops.lab.scenarios.timeline import texts_in
+from ops.lab.scenarios.timeline import load_demo_translations
 from tests.unit.ops.command import aulario
 
 
@@ -17,7 +17,7 @@ def placeholders(texts):
 
 
 def test_both_languages_have_the_same_keys_and_placeholders():
-    assert placeholders(texts_in("es")) == placeholders(texts_in("en"))
+    assert placeholders(load_demo_translations("es")) == placeholders(load_demo_translations("en"))
 
 
 @pytest.mark.parametrize(

@@ -13,9 +13,11 @@ import pytest
 from nodes.config.cluster import BASE_PORTS
 from ops.lab import scratch_directory as scratch_directory_module
 from ops.lab.check_results import UnsupportedHost
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 
-RESERVE_PORTS = "from ops.lab.scratch_directory import free_base_port; print(free_base_port(), flush=True); input()"
+RESERVE_PORTS = (
+    "from ops.lab.scratch_directory import find_free_base_port; print(find_free_base_port(), flush=True); input()"
+)
 
 
 def test_ports_reserved_by_another_process_are_not_reused(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -24,11 +26,11 @@ def test_ports_reserved_by_another_process_are_not_reused(monkeypatch: pytest.Mo
         [sys.executable, "-c", RESERVE_PORTS], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as other_process:
         assert other_process.stdout is not None
-        other_base_port, own_base_port = int(other_process.stdout.readline()), free_base_port()
+        other_base_port, own_base_port = int(other_process.stdout.readline()), find_free_base_port()
         monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", range(other_base_port, other_base_port + 1))
-        assert free_base_port() == other_base_port, "there is no other"
+        assert find_free_base_port() == other_base_port, "there is no other"
         monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (other_base_port, own_base_port))
-        assert {free_base_port() for _ in range(10)} == {own_base_port}
+        assert {find_free_base_port() for _ in range(10)} == {own_base_port}
 
 
 def test_scratch_directory_is_removed_unless_marked_as_kept() -> None:
@@ -55,12 +57,12 @@ def test_scratch_directory_is_kept_after_an_unexpected_error(
 
 
 def test_port_search_skips_a_port_block_reserved_by_another_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    own_base_port, other_base_port = free_base_port(2 * BASE_PORTS), 40_000 + os.getpid() % 20_000
+    own_base_port, other_base_port = find_free_base_port(2 * BASE_PORTS), 40_000 + os.getpid() % 20_000
     probed = []
-    monkeypatch.setattr(scratch_directory_module, "_is_free", lambda port: probed.append(port) or True)
+    monkeypatch.setattr(scratch_directory_module, "_is_port_free", lambda port: probed.append(port) or True)
     monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (other_base_port - BASE_PORTS, own_base_port))
     monkeypatch.setattr(secrets, "randbelow", lambda _: 0)
     with socket.socket(socket.AF_UNIX) as claim:
         claim.bind(f"\0aulario-ports-{other_base_port}")
-        assert free_base_port(BASE_PORTS + 1) == own_base_port
+        assert find_free_base_port(BASE_PORTS + 1) == own_base_port
     assert other_base_port not in probed

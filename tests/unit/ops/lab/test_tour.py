@@ -10,15 +10,15 @@ from urllib.parse import urlsplit
 import pytest
 
 from nodes.config.cluster import BOTH
-from nodes.rooms.catalog_file import catalog_text, rooms_of
+from nodes.rooms.catalog_file import catalog_text, configured_machine
 from nodes.rooms.server.frontend_core import _COMMANDS
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
-from ops.config.directory import prepare
+from ops.config.directory import prepare_cluster
 from ops.lab.tour.term import CLOSED_ROOM, InventedTerm, campus_rooms
 from ops.lab.tour.traffic import ABANDON_EVERY, BOOKINGS_KEPT, Traffic
 from ops.lab.tour.welcome import DASHBOARD_URL
-from ops.rooms.services.server_requests import hold_request
+from ops.rooms.services.server_requests import build_hold_request
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Reserve
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import CANCELLED, MOVED, DatedSchedule
@@ -32,15 +32,15 @@ class InProcessCluster:
     """The configuration and the state machine of a tour, with the faculties' part done in place."""
 
     def __init__(self, directory, today):
-        self.config = prepare(directory, pattern=BOTH, rooms=catalog_text(campus_rooms()), overrides={})
-        self.driver = Driver(rooms_of(self.config))
+        self.config = prepare_cluster(directory, pattern=BOTH, rooms=catalog_text(campus_rooms()), overrides={})
+        self.driver = Driver(configured_machine(self.config))
         self.term = InventedTerm(self.config.term, today)
         self.program_ids = {
             (faculty.id, name): number for faculty in self.config.faculties for number, name in faculty.programs.items()
         }
         self.driver.begin_epoch()
         self.send(None, self.term.dates_request())
-        sections = [*self.term.sections, self.term.late_section()]
+        sections = [*self.term.sections, self.term.section_to_be_denied()]
         *self.grants, self.denial = [self.send(section.faculty_id, section.to_request()) for section in sections]
         self.send(None, self.term.cancellation_request())
         self.closure = self.send(None, self.term.closure_request())
@@ -48,7 +48,7 @@ class InProcessCluster:
     def send(self, faculty_id, message):
         if isinstance(message, ProgramRequest):
             program_id = self.program_ids.setdefault((faculty_id, message.program), len(self.program_ids) + 1)
-            reserve = hold_request(self.config, faculty_id, program_id, message)
+            reserve = build_hold_request(self.config, faculty_id, program_id, message)
             return self.driver.do(reserve._replace(accept=True, planned=message.planned))
         if isinstance(message, Reserve):
             return self.driver.do(message)
@@ -75,8 +75,8 @@ def test_the_term_is_full_today_and_has_a_closure_a_cancellation_and_a_denial(to
     schedule = cluster.schedule()
     assert schedule.calendar.week_of(today) == schedule.calendar.week_count // 2
     changes, closed_rooms = Counter(), []
-    for room in schedule.catalog.offered:
-        room_day = schedule.in_room(room, today)
+    for room in schedule.catalog.current_rooms:
+        room_day = schedule.room_day(room, today)
         assert len(room_day.meetings) >= 3 or room.building == "Biblioteca"
         changes.update(meeting.change.kind for meeting in room_day.meetings if meeting.change)
         if room_day.closures:

@@ -15,7 +15,7 @@ from es.log.base import EMPTY, LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.replication.datadir import rebuild
 from ops.config.directory import config_in_force
-from ops.log.reader import opened
+from ops.log.reader import open_log_readonly
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
 
 
@@ -386,7 +386,7 @@ def test_refusal_of_a_confirmed_transaction_is_a_violation(history: Path, status
 
 
 def test_audit_accepts_a_released_status_for_a_transaction_that_was_released(history: Path) -> None:
-    with opened(history / "server-a") as log:
+    with open_log_readonly(history / "server-a") as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
     confirmed = next(entry for entry in entries if entry.type == "Confirmed")
     append(history / "server-a", confirmed._replace(offset=0, type="Released", body=[*confirmed.body, "moved"]))
@@ -411,7 +411,7 @@ def shorten(directory: Path, keeps_events: bool = False) -> None:
 
     With `keeps_events`, keep the later events but leave them uncommitted.
     """
-    with opened(directory) as log:
+    with open_log_readonly(directory) as log:
         batches = list(log.batches())
     last = next(i for i, batch in enumerate(batches) if any(entry.type == "Confirmed" for entry in batch.entries))
     shutil.rmtree(directory)

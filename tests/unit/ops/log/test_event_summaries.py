@@ -1,6 +1,6 @@
 """The one-line summaries of `aulario log tail`."""
 
-from ops.log.event_summaries import row, with_calendars
+from ops.log.event_summaries import event_row, export_events_with_calendars
 from projections.rooms.history.export import EventExporter
 from tests.unit.rooms.planning.registrar import Registrar
 
@@ -9,6 +9,6 @@ def test_origin_is_exported_but_left_out_of_summaries():
     registrar, exporter = Registrar(), EventExporter()
     for seats in (20, 21):
         registrar.send(f"Art,A,{seats},Mo 8-10,", list_name="lectures")
-    events = [event for batch in registrar.driver.batches for event in with_calendars(exporter, batch)]
+    events = [event for batch in registrar.driver.batches for event in export_events_with_calendars(exporter, batch)]
     assert [event["type"] for event in events if "lectures" in str(event["body"])] == ["Reserved", "Corrected"]
-    assert not [event for event in events if "lectures" in row(event)["what"]]
+    assert not [event for event in events if "lectures" in event_row(event)["what"]]

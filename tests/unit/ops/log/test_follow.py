@@ -64,7 +64,7 @@ class Follower:
         self._servers.submit(add, self.directory, batches, commit_seq).result()
 
     def news(self) -> list[Batch]:
-        return list(self.log.news())
+        return list(self.log.read_new_batches())
 
     def poll_twice(self) -> list[Batch]:
         """Poll twice: the first poll detects a replaced log, and the second reads it."""

@@ -10,7 +10,7 @@ import pytest
 from es.log.base import LogWrite
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from ops.log.backup_directory import TIME, read_backup_time
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -31,7 +31,7 @@ def august_us(day):
 def cluster(tmp_path_factory):
     """A stopped cluster with allocations from August 3 and 5."""
     directory = tmp_path_factory.mktemp("cluster")
-    assert aulario("init", "--dir", directory, "--base-port", free_base_port(), "--faculties", 1).returncode == 0
+    assert aulario("init", "--dir", directory, "--base-port", find_free_base_port(), "--faculties", 1).returncode == 0
     calendar = TermCalendar.from_plain("2025-08-01", "2025-12-19", [])
     driver = Driver(RoomsMachine(default_catalog(), calendars={"2025-2": calendar}), august_us(3))
     driver.begin_epoch()

@@ -19,7 +19,7 @@ from es.log.base import LogWrite
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent_death import die_with_parent
-from ops.log.reader import held_by_all, opened
+from ops.log.reader import last_common_seq, open_log_readonly
 from tests.contract.chains import IDENTITY, chain
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import REPOSITORY, aulario
@@ -66,7 +66,7 @@ def test_tail_follows_a_replaced_log(history: Path) -> None:
         header, last = process.stdout.readline(), process.stdout.readline()
         data_dir.rename(history / "old-a")
         assert aulario("init", "--dir", history).returncode == 0
-        with opened(history / "old-a") as old, closing(LmdbLog.open(data_dir)) as new:
+        with open_log_readonly(history / "old-a") as old, closing(LmdbLog.open(data_dir)) as new:
             new.write(LogWrite(list(old.batches()), commit_seq=old.head().seq))
         next_line = process.stdout.readline()
         process.send_signal(signal.SIGINT)
@@ -178,5 +178,5 @@ def test_common_prefix_ends_where_a_log_ends_or_differs(
     for name, batches in (("a", chain(4)), ("b", other_batches)):
         with closing(LmdbLog.create(tmp_path / name, replace(IDENTITY, node=name))) as log:
             log.write(LogWrite(batches, commit_seq=min(3, 3 * len(batches))))
-    assert held_by_all([tmp_path / "a", tmp_path / "b"]) == common_seq
-    assert held_by_all([tmp_path / "b", tmp_path / "a"]) == common_seq
+    assert last_common_seq([tmp_path / "a", tmp_path / "b"]) == common_seq
+    assert last_common_seq([tmp_path / "b", tmp_path / "a"]) == common_seq

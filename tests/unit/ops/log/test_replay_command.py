@@ -16,8 +16,8 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import catch_up
 from es.machine import Event
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.log.reader import opened
-from ops.terminal.progress import FILE_INTERVAL_S, progress
+from ops.log.reader import open_log_readonly
+from ops.terminal.progress import FILE_INTERVAL_S, progress_reporter
 from projections.rooms import events
 from projections.rooms.commands import Change, Correct, OpenTerm, Release
 from projections.rooms.domain.catalog import default_catalog
@@ -142,7 +142,7 @@ def test_replay_and_allocations_print_the_same_output(copy, options):
 
 def test_other_commands_accept_at_and_ignore_a_newer_snapshot(cluster, tmp_path):
     data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), RequestHistory()
-    with opened(data_dir) as log:
+    with open_log_readonly(data_dir) as log:
         catch_up(history, log, SWAPPED_SEQ)
         SnapshotFiles(data_dir, ()).write(history, log, None)
     for at, expected in ((MOVED_SEQ, MOVED), ("2025-08-03 UTC", GRANTED), (RELEASED_SEQ, FINAL)):
@@ -356,7 +356,7 @@ def test_uncommitted_events_are_omitted_and_counted(tmp_path):
 
 def test_progress_is_printed_at_most_once_per_interval(capsys):
     now_s = 0.0
-    with progress("replaying events", lambda: now_s) as report:
+    with progress_reporter("replaying events", lambda: now_s) as report:
         report(10, 200)
         now_s = FILE_INTERVAL_S
         report(50, 200)

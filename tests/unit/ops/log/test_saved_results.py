@@ -13,7 +13,7 @@ import pytest
 
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
-from nodes.rooms.wire import answer_to_closing, res_of
+from nodes.rooms.wire import admin_reply, result_message
 from nodes.rooms.wire.schema import Receipt, fields_of
 from ops.log.audit import check_logs
 from ops.log.saved_results import read_results
@@ -63,9 +63,9 @@ class SavedResults:
         [offset] = [entry.offset for entry in batch.entries if entry.type in kinds]
         receipt = Receipt(batch.epoch, batch.first_seq + offset, batch.hash.hex(), 2)
         if isinstance(answer, TermResult | TermChangeResult):
-            fields = {"semester": answer.term} | fields_of(answer_to_closing("q1", answer, receipt))
+            fields = {"semester": answer.term} | fields_of(admin_reply("q1", answer, receipt))
         else:
-            fields = {"faculty_id": 1} | fields_of(res_of(answer, receipt))
+            fields = {"faculty_id": 1} | fields_of(result_message(answer, receipt))
         self.lines[name] = json.loads(json.dumps({**fields, "elapsed_ms": 3.5}))
 
     def check(self, *lines: Line, not_here: tuple[str, ...] = ()) -> dict[str, Any]:

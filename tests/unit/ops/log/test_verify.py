@@ -20,21 +20,21 @@ from nodes.keys.key_management import rotate_keys
 from nodes.keys.public_keys import new_keys, save_allowed
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.replication.signed_checkpoints import files as checkpoint_files
-from nodes.replication.signed_checkpoints.files import head_path, history_path, record
-from ops.log.checkpoint_text import to_plain
-from ops.log.reader import opened
+from nodes.replication.signed_checkpoints.files import encode_record, history_path, newest_checkpoints_path
+from ops.log.checkpoint_text import checkpoint_to_json
+from ops.log.reader import open_log_readonly
 from tests.contract.chains import chain
 from tests.unit.ops.command import aulario
 
 
 def batches_of(data: Path) -> list[Batch]:
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         return list(log.batches())
 
 
 def signed(directory: Path, batch: Batch, node: str = "a", incarnation: str | None = None) -> SignedCheckpoint:
     """Return a checkpoint for a batch, signed by a server."""
-    with opened(directory / f"server-{node}") as log:
+    with open_log_readonly(directory / f"server-{node}") as log:
         owner = log.identity
     seed = load_secret(directory / "keys", principals.server(node)).signing_seed
     assert seed is not None
@@ -43,16 +43,20 @@ def signed(directory: Path, batch: Batch, node: str = "a", incarnation: str | No
 
 
 def keep(directory: Path, checkpoint: SignedCheckpoint) -> None:
-    checkpoint_files.replace(head_path(directory, checkpoint.checkpoint.node), [checkpoint], durable=False)
+    checkpoint_files.replace(
+        newest_checkpoints_path(directory, checkpoint.checkpoint.node), [checkpoint], durable=False
+    )
 
 
 def own_history(directory: Path, *checkpoints: SignedCheckpoint) -> None:
-    checkpoint_files.append(history_path(directory / "server-a"), b"".join(map(record, checkpoints)), durable=False)
+    checkpoint_files.append(
+        history_path(directory / "server-a"), b"".join(map(encode_record, checkpoints)), durable=False
+    )
 
 
 def store(data: Path, batches: Sequence[Batch]) -> None:
     """Replace a log with one that has the same identity and the given batches."""
-    with opened(data) as log:
+    with open_log_readonly(data) as log:
         owner = log.identity
     for file in ("data.mdb", "last_write", "lock.mdb"):
         (data / file).unlink(missing_ok=True)
@@ -180,7 +184,7 @@ def test_two_signed_histories_are_reported_as_a_fork_instead_of_a_range(history:
 
 def test_configuration_of_another_cluster_leaves_the_log_unproven(history: Path) -> None:
     own_history(history, signed(history, batches_of(history / "server-a")[-1]))
-    with opened(history / "server-a") as log:
+    with open_log_readonly(history / "server-a") as log:
         cluster_id = log.identity.cluster_id
     (history / "aulario.toml").write_text("")
     code, report = verify(history)
@@ -350,7 +354,7 @@ def test_log_verifies_after_key_rotation_if_the_new_key_signed_a_later_checkpoin
 def save(directory: Path, *checkpoints: SignedCheckpoint, key: bytes | None = None) -> Path:
     """Write checkpoints to a file in the format of `aulario log checkpoint`."""
     saved = directory / "saved.json"
-    saved.write_text("".join(json.dumps(to_plain(checkpoint, key)) + "\n" for checkpoint in checkpoints))
+    saved.write_text("".join(json.dumps(checkpoint_to_json(checkpoint, key)) + "\n" for checkpoint in checkpoints))
     return saved
 
 

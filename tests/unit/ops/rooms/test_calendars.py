@@ -15,14 +15,14 @@ from starlette.requests import Request
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
-from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
-from ops.rooms.services.calendar_sections import select_for_feed, select_sections
-from ops.terminal.time_zone import show_times_in
+from ops.rooms.services.calendar_files import render_dated_calendar, render_weekly_calendar
+from ops.rooms.services.calendar_sections import select_feed_sections, select_sections
+from ops.terminal.time_zone import set_display_zone
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import calendars
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Amendment, Change, CloseTerm, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from tests.api.feeds import find_feed
@@ -36,9 +36,9 @@ MONDAYS = ["08-31", "09-14", "09-21", "09-28", "10-05", "10-12", "10-19", "10-26
 
 @pytest.fixture(autouse=True)
 def new_york():
-    show_times_in("America/New_York")
+    set_display_zone("America/New_York")
     yield
-    show_times_in(None)
+    set_display_zone(None)
 
 
 def events_of(content):
@@ -51,11 +51,11 @@ def events_of(content):
 
 
 def dated(campus, **filters):
-    return events_of(dated_calendar([select_sections(campus.history, TERM, **filters)]))
+    return events_of(render_dated_calendar([select_sections(campus.history, TERM, **filters)]))
 
 
 def weekly(campus, first=FALL.first, last=FALL.last, **filters):
-    return events_of(weekly_calendar(select_sections(campus.history, TERM, **filters), first, last))
+    return events_of(render_weekly_calendar(select_sections(campus.history, TERM, **filters), first, last))
 
 
 def displayed_meetings(events):
@@ -72,7 +72,7 @@ def displayed_meetings(events):
 
 
 def amend(campus, *hours):
-    campus.correct(amendments=(Amendment(1, "Algebra", hours=hours_of(hours)),))
+    campus.correct(amendments=(Amendment(1, "Algebra", hours=parse_meeting_times(hours)),))
 
 
 def painted():
@@ -128,7 +128,7 @@ def test_a_rooms_calendar_has_only_the_dates_in_that_room(calendar):
 def test_importing_the_file_after_each_change_leaves_exactly_the_current_meetings(calendar):
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
-    swap_mondays = {"at": (Period(hours_of(MO_WE[:1])),), "changes": (Change(1, "Algebra", "A-1", "A-2"),)}
+    swap_mondays = {"at": (Period(parse_meeting_times(MO_WE[:1])),), "changes": (Change(1, "Algebra", "A-1", "A-2"),)}
     imported = calendar(campus)
     for change in (
         lambda: campus.close("A-1", TWO_WEEKS),
@@ -203,14 +203,18 @@ def test_cross_listed_sections_appear_under_every_name():
 def test_a_feed_continues_into_the_next_term():
     campus = painted()
     campus.do(SetTermDates("spring", "2027-1", ANA, first="2027-01-11", last="2027-01-17"))
-    campus.reserve("next", 1, 0, term="2027-1", fit=Requirements(hours=hours_of(["TU 08:00-09:00"])), program_id=9)
-    assert len(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == 13  # not yet accepted
+    campus.reserve(
+        "next", 1, 0, term="2027-1", fit=Requirements(hours=parse_meeting_times(["TU 08:00-09:00"])), program_id=9
+    )
+    assert (
+        len(events_of(render_dated_calendar(select_feed_sections(campus.history, "room", "A-1")))) == 13
+    )  # not yet accepted
     campus.accept("next")
-    assert len(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == 14
+    assert len(events_of(render_dated_calendar(select_feed_sections(campus.history, "room", "A-1")))) == 14
     campus.do(CloseTerm(TERM, ANA))
-    assert displayed_meetings(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == [
-        ("01-12 13", "A-1")
-    ]
+    assert displayed_meetings(
+        events_of(render_dated_calendar(select_feed_sections(campus.history, "room", "A-1")))
+    ) == [("01-12 13", "A-1")]
 
 
 def in_zone(zone):
@@ -264,7 +268,7 @@ def test_a_feed_is_unavailable_until_the_log_has_been_read(cluster):
     """An empty calendar would make subscribers delete their meetings."""
     config = config_in_force(cluster)
     follower = LogFollower(config)
-    routes = calendars.routes(follower, RoomMapBuilder(follower, config))
+    routes = calendars.build_routes(follower, RoomMapBuilder(follower, config))
     [feed] = (route.endpoint for route in routes if route.path.startswith("/calendario/"))
     request = Request({"type": "http", "headers": [], "path_params": {"code": "0" * 32}})
     assert asyncio.run(feed(request)).status_code == 503

@@ -8,18 +8,18 @@ from datetime import date, timedelta
 import pytest
 
 from es.replication.fold import Fold
-from ops.rooms.services.correction_effects import applied_effects, as_previewed, dry_run, with_alternative
+from ops.rooms.services.correction_effects import applied_effects, dry_run, pin_to_preview, with_alternative_room
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.corrections import CorrectionBuilder, conflicts, room_search
-from ops.rooms.services.displaced_sections import return_changes
-from ops.text.corrections import state_in_words
+from ops.rooms.services.corrections import CorrectionBuilder, find_concurrent_changes, room_search
+from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.text.corrections import section_state_in_words
 from ops.text.effects import effects_in_words
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus, october
 
-EN, ES = texts_of("en"), texts_of("es")
+EN, ES = get_translations("en"), get_translations("es")
 TWO_WEEKS = CorrectionScope(october(12), october(23))
 
 
@@ -52,7 +52,7 @@ def meetings(campus):
 
 def reopened(campus, rooms, scope=CorrectionScope()):  # noqa: B008
     corrections = term(campus, scope)
-    return done(campus, corrections.reopen(rooms)._replace(changes=return_changes(corrections, rooms)))
+    return done(campus, corrections.reopen(rooms)._replace(changes=moves_back_to_reopened_rooms(corrections, rooms)))
 
 
 def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
@@ -60,7 +60,9 @@ def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
     campus.book("Zoology", "TU 08:00-10:00", seats=50)
     campus.book("Biology", *MO_WE)
     campus.book("Algebra", *MO_WE)
-    close = term(campus, CorrectionScope(october(12), october(21), hours_of(["MO 09:00-09:30", "TU 09:00-09:30"])))
+    close = term(
+        campus, CorrectionScope(october(12), october(21), parse_meeting_times(["MO 09:00-09:30", "TU 09:00-09:30"]))
+    )
     assert done(campus, close.close(["a-1"], move=True)._replace(allow_unplaced=True)) == [
         "Algebra: no room, October 12 and October 19", "Zoology: no room, October 13 to 20",
     ]  # fmt: skip
@@ -70,7 +72,9 @@ def test_a_swap_of_one_meeting_leaves_the_others():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
-    swap = term(campus, CorrectionScope(october(12), october(12), hours_of(["MO 09:00-10:00"]))).swap("A-1", "A-2")
+    swap = term(campus, CorrectionScope(october(12), october(12), parse_meeting_times(["MO 09:00-10:00"]))).swap(
+        "A-1", "A-2"
+    )
     assert done(campus, swap) == ["Algebra: A-2 instead of A-1, October 12", "Biology: A-1 instead of A-2, October 12"]
     assert campus.days_in("Algebra", "A-2") == campus.days_in("Biology", "A-1") == [october(12)]
 
@@ -78,10 +82,10 @@ def test_a_swap_of_one_meeting_leaves_the_others():
 def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
-    done(campus, term(campus, CorrectionScope(hours=hours_of(MO_WE[:1]))).move("A-1", "A-2"))
+    done(campus, term(campus, CorrectionScope(hours=parse_meeting_times(MO_WE[:1]))).move("A-1", "A-2"))
     with pytest.raises(InvalidCorrection, match="unused_at_hours"):
-        term(campus).move("A-1", "A-3", hours_of(MO_WE[:1]))
-    done(campus, term(campus).move("A-1", "A-3", hours_of(["WE 09:00-09:30"])))
+        term(campus).move("A-1", "A-3", parse_meeting_times(MO_WE[:1]))
+    done(campus, term(campus).move("A-1", "A-3", parse_meeting_times(["WE 09:00-09:30"])))
     assert {(day.weekday(), room) for day, _, _, room in meetings(campus)} == {(0, "A-2"), (2, "A-3")}
 
 
@@ -91,7 +95,7 @@ def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     (CorrectionScope(october(23), october(12)), "the end date, 2026-10-12, is before the start date, 2026-10-23"),
     (CorrectionScope(october(12), date(2027, 1, 5)),
      "2027-01-05 is not within the term, 2026-08-31 to 2026-12-18; did you mean"),
-    (CorrectionScope(october(13), october(13), hours_of(MO_WE[1:])), "do not include; did you mean 2026-10-14?"),
+    (CorrectionScope(october(13), october(13), parse_meeting_times(MO_WE[1:])), "do not include; did you mean 2026-10-14?"),
     (CorrectionScope(date(2026, 9, 7), date(2026, 9, 7)),
      "room A-1 has no meeting at these times; did you mean 2026-09-09?"),
 ])  # fmt: skip
@@ -117,10 +121,14 @@ def test_displaced_sections_return_only_on_the_reopened_dates():
 def test_a_meeting_does_not_return_to_a_room_that_is_partly_taken_or_still_closed():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE, "FR 08:00-10:00")
-    hours = hours_of(["MO 09:00-10:00", "WE 09:00-10:00", "FR 09:00-10:00"])
+    hours = parse_meeting_times(["MO 09:00-10:00", "WE 09:00-10:00", "FR 09:00-10:00"])
     done(campus, term(campus, CorrectionScope(hours=hours)).close(["A-1"], move=True))
     assert campus.book("Biology", "MO 08:00-09:00") == ("A-1",)
-    reopened(campus, ["A-1"], CorrectionScope(hours=hours_of(["MO 09:00-10:00", "WE 09:00-09:30", "FR 09:00-10:00"])))
+    reopened(
+        campus,
+        ["A-1"],
+        CorrectionScope(hours=parse_meeting_times(["MO 09:00-10:00", "WE 09:00-09:30", "FR 09:00-10:00"])),
+    )
     assert {day.weekday() for day in campus.days_in("Algebra", "A-1")} == {4}
 
 
@@ -135,11 +143,11 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
     original, rooms = meetings(campus), rng.sample(["A-1", "A-2", "A-3"], 2)
     first = date(2026, 9, 1) + timedelta(rng.randrange(9))
     by_date = CorrectionScope(first, first + timedelta(12))
-    by_hour = CorrectionScope(hours=hours_of(["MO 08:30-09:30"]))
+    by_hour = CorrectionScope(hours=parse_meeting_times(["MO 08:30-09:30"]))
     scope = rng.choice((CorrectionScope(), by_date, by_hour))
     close = term(campus, scope).close(rooms, move=True)._replace(allow_unplaced=True)
     preview = tried(campus, close)
-    done(campus, as_previewed(close, preview))
+    done(campus, pin_to_preview(close, preview))
     previewed = {
         (occurrence.day, occurrence.start, effect.name, move.to or "")
         for effect in preview.effects for move in effect.moved for occurrence in move.when.occurrences()
@@ -158,7 +166,7 @@ def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure
         preview = tried(campus, command)
         [section], alternatives = preview.effects, preview.alternatives
         assert [room.id for room in alternatives[1, "Algebra"]] == ["A-2"]
-        assert done(campus, with_alternative(as_previewed(command, preview), section, "A-2"))[1:] == [
+        assert done(campus, with_alternative_room(pin_to_preview(command, preview), section, "A-2"))[1:] == [
             "Algebra: over capacity in A-2"
         ]
         assert campus.days_in("Algebra", "A-2") == [october(12), october(14), october(19), october(21)]
@@ -171,11 +179,11 @@ def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure
 def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
     campus = Campus(30, 70, 80)
     campus.book("Algebra", *MO_WE)
-    command = campus.command(amendments=(Amendment(1, "Algebra", 62, hours_of(["TU 08:00-10:00"])),))
-    exact = as_previewed(command, tried(campus, command))
+    command = campus.command(amendments=(Amendment(1, "Algebra", 62, parse_meeting_times(["TU 08:00-10:00"])),))
+    exact = pin_to_preview(command, tried(campus, command))
     assert campus.book("Biology", "TU 08:00-10:00", seats=65) == ("A-2",)
     assert campus.do(exact).code == NOT_FREE
-    assert done(campus, as_previewed(command, tried(campus, command))) == [
+    assert done(campus, pin_to_preview(command, tried(campus, command))) == [
         "Algebra: enrollment changed from 30 to 62",
         "Algebra: no longer meets Mon Wed 8:00–10:00, August 31 to December 16 (31 meetings), in A-1",
         "Algebra: now meets Tue 8:00–10:00, September 1 to December 15 (16 meetings), in A-3",
@@ -188,6 +196,6 @@ def test_conflict_reports_the_previewed_and_the_current_state():
     campus.book("Biology", *MO_WE)
     stale, seq = term(campus).swap("A-1", "A-2"), campus.history.seq
     done(campus, term(campus, TWO_WEEKS).move("A-1", "A-3"))
-    [(previewed_state, now)] = conflicts(campus.history, stale, seq)
-    assert state_in_words(previewed_state, EN) == "A-1 (Mon Wed 8:00–10:00, 30 students)"
-    assert "; A-3, October 12 to 21 (" in state_in_words(now, EN)
+    [(previewed_state, now)] = find_concurrent_changes(campus.history, stale, seq)
+    assert section_state_in_words(previewed_state, EN) == "A-1 (Mon Wed 8:00–10:00, 30 students)"
+    assert "; A-3, October 12 to 21 (" in section_state_in_words(now, EN)

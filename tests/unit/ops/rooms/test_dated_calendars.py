@@ -6,12 +6,12 @@ from datetime import date
 
 import pytest
 
-from ops.rooms.services.calendar_files import dated_calendar, feed_calendar, weekly_calendar
-from ops.rooms.services.calendar_sections import find_subject, select_for_feed, select_sections
-from ops.terminal.time_zone import show_times_in
+from ops.rooms.services.calendar_files import render_dated_calendar, render_feed_calendar, render_weekly_calendar
+from ops.rooms.services.calendar_sections import find_feed_subject, select_feed_sections, select_sections
+from ops.terminal.time_zone import set_display_zone
 from projections.rooms.commands import Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.rooms.test_calendars import displayed_meetings, events_of
 from tests.unit.rooms.decisions import test_dated_bookings
@@ -20,22 +20,22 @@ from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR,
 
 @pytest.fixture(autouse=True)
 def madrid():
-    show_times_in("Europe/Madrid")
+    set_display_zone("Europe/Madrid")
     yield
-    show_times_in(None)
+    set_display_zone(None)
 
 
 def dated(campus, **filters):
-    return events_of(dated_calendar([select_sections(RequestHistory.of(campus.batches), TERM, **filters)]))
+    return events_of(render_dated_calendar([select_sections(RequestHistory.of(campus.batches), TERM, **filters)]))
 
 
 def weekly(campus):
     sections = select_sections(RequestHistory.of(campus.batches), TERM)
-    return events_of(weekly_calendar(sections, date(2027, 1, 1), date(2027, 12, 31)))
+    return events_of(render_weekly_calendar(sections, date(2027, 1, 1), date(2027, 12, 31)))
 
 
 def feed(campus, room):
-    return events_of(feed_calendar(select_for_feed(RequestHistory.of(campus.batches), "room", room), room))
+    return events_of(render_feed_calendar(select_feed_sections(RequestHistory.of(campus.batches), "room", room), room))
 
 
 def release(campus, name):
@@ -46,7 +46,7 @@ CHANGES = {
     "enrollment that fits": lambda campus: campus.amend("algebra", FROM_TODAY, seats=18),
     "move": lambda campus: campus.move("algebra", "A1", "A2", FROM_TODAY),
     "move of one meeting": lambda campus: campus.move("algebra", "A1", "A2", on("2027-03-15")),
-    "new hours": lambda campus: campus.amend("algebra", FROM_TODAY, hours=hours_of(["MO 07:00-09:00"])),
+    "new hours": lambda campus: campus.amend("algebra", FROM_TODAY, hours=parse_meeting_times(["MO 07:00-09:00"])),
     "cancelled meeting": lambda campus: campus.amend("algebra", on("2027-03-15"), cancels=True),
     "rescheduled meeting": lambda campus: campus.amend("algebra", on("2027-03-15"), dates=(("2027-03-16", 540, 600),)),
     "private detail": lambda campus: campus.amend("algebra", FROM_TODAY, details=(("note", "keys"),)),
@@ -123,9 +123,9 @@ def test_meeting_that_starts_in_the_skipped_hour_keeps_its_length():
 def test_calendar_of_a_joined_room_has_the_meetings_in_it_and_in_its_parts(monkeypatch):
     rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
     joined = Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))
-    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.listed([*rooms, joined]))
+    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.in_given_order([*rooms, joined]))
     campus = Campus()
     campus.book("large", seats=55)
-    campus.book("small", hours=hours_of(["TU 08:00-10:00"]), seats=20)
-    assert find_subject(RequestHistory.of(campus.batches), "room", "a1+a2", [TERM]) == "A1+A2"
+    campus.book("small", hours=parse_meeting_times(["TU 08:00-10:00"]), seats=20)
+    assert find_feed_subject(RequestHistory.of(campus.batches), "room", "a1+a2", [TERM]) == "A1+A2"
     assert {event["LOCATION"] for event in feed(campus, "A1+A2").values()} == {"A1\\, A2", "A1"}

@@ -6,16 +6,16 @@ from datetime import date
 
 import pytest
 
-from ops.rooms.services.booking_editor import BookingEditor, release_command
-from ops.rooms.services.correction_effects import applied_effects, as_previewed
+from ops.rooms.services.booking_editor import BookingEditor, build_release_command
+from ops.rooms.services.correction_effects import applied_effects, pin_to_preview
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
-from ops.rooms.services.displaced_sections import return_changes
+from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.rooms.services.effect_records import effect_records
 from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
 from projections.rooms.commands import CorrectPlacements, Release, SetTermDates
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.queries.effects import current_booking
 from tests.unit.ops.rooms.test_corrections import EN, ES, tried
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, Campus, october
@@ -42,18 +42,18 @@ def booking(campus, name="Algebra"):
 
 
 def amend(campus, scope=FROM_TODAY, **values):
-    return BookingEditor(booking(campus), campus.command()).change(scope, **values)
+    return BookingEditor(booking(campus), campus.command()).build_amendment(scope, **values)
 
 
 def release(campus, scope, name="Algebra"):
-    return release_command(campus.command(), (1, name), booking(campus, name), scope)
+    return build_release_command(campus.command(), (1, name), booking(campus, name), scope)
 
 
 def apply(campus, command):
     """Apply a command, check that its answer equals its preview, and return the phrases that describe it."""
     preview = tried(campus, command, TODAY)
     assert preview.refusal is None
-    campus.do(as_previewed(command, preview) if isinstance(command, CorrectPlacements) else command)
+    campus.do(pin_to_preview(command, preview) if isinstance(command, CorrectPlacements) else command)
     effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
     assert effects == preview.effects
     english, spanish = (
@@ -113,7 +113,7 @@ def test_cancelling_the_only_meeting_releases_the_booking(campus):
 
 def test_moved_meeting_is_listed_as_removed_and_added(campus):
     scope = on(october(14))
-    command = BookingEditor(booking(campus), campus.command()).change(scope, dates=(("2026-10-16", 600, 720),))
+    command = BookingEditor(booking(campus), campus.command()).build_amendment(scope, dates=(("2026-10-16", 600, 720),))
     [record] = effect_records(tried(campus, command).effects)
     assert [(group.room, group.meetings) for group in (*record.removed, *record.added)] == [
         ("A-1", ("2026-10-14 08:00-10:00",)), ("A-1", ("2026-10-16 10:00-12:00",)),
@@ -123,14 +123,16 @@ def test_moved_meeting_is_listed_as_removed_and_added(campus):
 
 def test_changing_hours_keeps_the_room_of_a_previously_moved_meeting(campus):
     apply(campus, CorrectionBuilder(campus.history, campus.command(), on(october(19))).move("A-1", "A-3"))
-    phrases = apply(campus, amend(campus, hours=hours_of(["MO 08:00-09:30", "WE 08:00-10:00"])))
+    phrases = apply(campus, amend(campus, hours=parse_meeting_times(["MO 08:00-09:30", "WE 08:00-10:00"])))
     assert "now meets October 19, 8:00–9:30, in A-3" in phrases
     assert "now meets Mon 8:00–9:30, October 26 to December 14 (8 meetings), in A-1" in phrases
 
 
 def test_changing_only_the_end_date_shortens_or_extends_a_recurring_booking(campus):
     def end_on(day):
-        return BookingEditor(booking(campus), campus.command()).change_range(CorrectionScope(last=day, today=TODAY))
+        return BookingEditor(booking(campus), campus.command()).change_date_range(
+            CorrectionScope(last=day, today=TODAY)
+        )
 
     assert apply(campus, end_on(october(13))) == [f"no longer meets {REST_OF_TERM}"]
     assert apply(campus, end_on(october(14))) == ["now meets October 14, 8:00–10:00, in A-1"]
@@ -158,8 +160,8 @@ def test_earlier_term_start_adds_only_the_meetings_of_the_added_days(campus):
 
 
 def test_setting_initial_term_dates_lists_bookings_that_use_week_numbers(campus):
-    for name, weeks in (("Course", 0), ("Exam", weeks_of(["2"]))):
-        requirements = booking(campus).requirements._replace(hours=hours_of(["TH 09:00-11:00"]), weeks=weeks)
+    for name, weeks in (("Course", 0), ("Exam", parse_week_ranges(["2"]))):
+        requirements = booking(campus).requirements._replace(hours=parse_meeting_times(["TH 09:00-11:00"]), weeks=weeks)
         campus.reserve(name, 1, 0, fit=requirements, term="spring")
         campus.accept(name)
     assert apply(campus, SetTermDates("first", "spring", ANA, "2027-02-15", "2027-04-16")) == [
@@ -173,7 +175,7 @@ def test_displaced_section_returns_from_today_unless_it_has_outgrown_the_room(ca
     apply(campus, amend(campus, seats=seats))
     apply(campus, release(campus, on(october(21))))
     builder = CorrectionBuilder(campus.history, campus.command(), FROM_TODAY)
-    apply(campus, builder.reopen(["A-1"])._replace(changes=return_changes(builder, ["A-1"])))
+    apply(campus, builder.reopen(["A-1"])._replace(changes=moves_back_to_reopened_rooms(builder, ["A-1"])))
     assert campus.days_in("Algebra", "A-2")[-1] == last_day_away
 
 
@@ -183,7 +185,7 @@ def close_from_today(campus, room):
 
 def reopen_and_return(campus, room, today):
     builder = CorrectionBuilder(campus.history, campus.command(), CorrectionScope(today=today))
-    campus.do(builder.reopen([room])._replace(changes=return_changes(builder, [room])))
+    campus.do(builder.reopen([room])._replace(changes=moves_back_to_reopened_rooms(builder, [room])))
 
 
 @pytest.mark.parametrize(("reopening_day", "days_away"), [(TODAY, []), (october(15), [TODAY, october(14)])])

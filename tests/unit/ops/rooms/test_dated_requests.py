@@ -7,11 +7,11 @@ from click.testing import CliRunner
 
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.rooms import request as command
-from ops.rooms.services.submit import ignored_note
-from projections.rooms.domain.meeting_times import hours_of
+from ops.rooms.services.submit import ignored_requirements_warning
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 
-MONDAY = hours_of(["MO 08:00-10:00"])
+MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 
 
 @pytest.fixture
@@ -21,7 +21,9 @@ def run(cluster, monkeypatch):
 
     def run(*words):
         requests = []
-        monkeypatch.setattr(command, "_submit", lambda _cluster, _faculty_id, request, **_: requests.append(request))
+        monkeypatch.setattr(
+            command, "_submit_request", lambda _cluster, _faculty_id, request, **_: requests.append(request)
+        )
         result = CliRunner().invoke(command.request, ["--dir", str(cluster), *words])
         return result, next(iter(requests), None)
 
@@ -34,7 +36,7 @@ def run(cluster, monkeypatch):
 ])  # fmt: skip
 def test_retry_command_sends_the_same_request(run, options):
     result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
-    assert request.fit.is_extended, result.output
+    assert request.fit.has_extended_fields, result.output
     _, retry = run(*shlex.split(command._retry_command(request, "T", 1, ""))[2:])
     assert retry == request._replace(checks=False)
 
@@ -56,6 +58,11 @@ def test_contradictory_options_are_refused_before_sending(run, options, cause):
 def test_note_names_what_an_older_server_ignored():
     requirements = Requirements(hours=MONDAY, since="2026-10-21", details=(("title", "Carols"),))
     reply = Res("t", "ACCEPTED", fit=Requirements(hours=MONDAY))
-    note = ignored_note(ProgramRequest("Art", 1, 0, fit=requirements), reply)
+    note = ignored_requirements_warning(ProgramRequest("Art", 1, 0, fit=requirements), reply)
     assert "details were not stored" in note and "days that are over" in note
-    assert ignored_note(ProgramRequest("Art", 1, 0, fit=Requirements(since="2026-10-21")), Res("t", "ACCEPTED")) is None
+    assert (
+        ignored_requirements_warning(
+            ProgramRequest("Art", 1, 0, fit=Requirements(since="2026-10-21")), Res("t", "ACCEPTED")
+        )
+        is None
+    )

@@ -10,16 +10,16 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
-from ops.web.rooms.views.week_grid import blocks_of, with_closure
+from ops.web.rooms.views.week_grid import build_grid_blocks, mark_closed_periods
 from projections.rooms.commands import Amendment
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.request_schedules import limited_closures
 from projections.rooms.queries.requests import RequestQuery
-from projections.rooms.queries.timetable import week_of
+from projections.rooms.queries.timetable import weekly_timetable
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.decisions.test_dates import FALL, MO_WE, TERM, TWO_WEEKS, Campus
 
@@ -38,7 +38,9 @@ def campus():
     campus.close("A-1", TWO_WEEKS, allow_unplaced=True)
     campus.closed_seq = campus.history.seq
     campus.correct(amendments=(Amendment(1, "Botany", seats=45),))
-    campus.correct(closes=("A-2",), at=FALL.periods(date(2026, 11, 3), date(2026, 11, 3), hours_of(["TU 09:00-09:30"])))
+    campus.correct(
+        closes=("A-2",), at=FALL.periods(date(2026, 11, 3), date(2026, 11, 3), parse_meeting_times(["TU 09:00-09:30"]))
+    )
     return campus
 
 
@@ -144,7 +146,9 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
     history = campus.history
     follower = SimpleNamespace(history=history, requests=RequestQuery(history))
     announcer = RoomAnnouncer(follower, SimpleNamespace(default_term=TERM), SimpleNamespace(campus=tmp_path))
-    messages = announcer._messages(EventLogReader(history).event(campus.closed_seq), texts_of("en"))
+    messages = announcer._announcements_by_group(
+        EventLogReader(history).event(campus.closed_seq), get_translations("en")
+    )
     moved, unplaced, _reason = messages["Algebra"].splitlines()
     assert "instead of" in moved and moved.endswith("October 12 and October 19")
     assert unplaced.endswith("October 14 and October 21")
@@ -152,7 +156,7 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
 
 def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
     closure = limited_closures(campus.history, TERM)["A-2"]
-    blocks = with_closure(blocks_of((), 480, 720), closure, 1, texts_of("en"))
+    blocks = mark_closed_periods(build_grid_blocks((), 480, 720), closure, 1, get_translations("en"))
     assert [(block.start, block.end, block.closed) for block in blocks] == [
         (480, 540, ""), (540, 570, "November 3"), (570, 720, ""),
     ]  # fmt: skip
@@ -163,7 +167,7 @@ def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
 ])  # fmt: skip
 def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, rooms):
     cache = ProgramScheduleCache(SimpleNamespace(history=campus.history), SimpleNamespace(default_term=TERM), ())
-    cache._now, cache._terms = (today, 0), [[TERM]] * 8
-    timetable = week_of(campus.history, TERM, program="Algebra")
+    cache._current_date_and_minute, cache._terms_by_day = (today, 0), [[TERM]] * 8
+    timetable = weekly_timetable(campus.history, TERM, program="Algebra")
     meetings = filter(None, (cache._next_occurrence(TERM, meeting) for meeting in timetable))
     assert Counter(meeting.room.id for meeting in meetings) == rooms

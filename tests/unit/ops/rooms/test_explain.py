@@ -11,13 +11,13 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Release
 from projections.rooms.domain.catalog import Room, default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
-MONDAY = hours_of(["MO 08:00-09:50"])
+MONDAY = parse_meeting_times(["MO 08:00-09:50"])
 
 
 @pytest.fixture(scope="module")

@@ -9,15 +9,15 @@ import pytest
 from es.log.snapshot import restore_copy
 from es.replication.fold import Fold
 from ops.rooms.services.import_undo import plan_undo
-from ops.rooms.services.term_for_import import import_history
+from ops.rooms.services.term_for_import import read_import_history
 from ops.text.reasons import ROW_MISSING
-from ops.text.requests import steps
-from ops.text.translations import texts_of
+from ops.text.requests import describe_lifecycle_steps
+from ops.text.translations import get_translations
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, Change, CloseTerm, CorrectPlacements, Reinstate, Release
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.meeting_times import hours_of, week_set
+from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.export import EventExporter
@@ -33,7 +33,7 @@ from tests.unit.rooms.attributed_campus import AttributedCampus
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
 
 IMPORT = Attribution(import_id="wrong list")
-TUESDAY = hours_of(["TU 08:00-10:00"])
+TUESDAY = parse_meeting_times(["TU 08:00-10:00"])
 
 
 @pytest.fixture
@@ -63,20 +63,20 @@ def undo(campus, step_count=None, import_id=IMPORT.import_id):
     undo_plan = plan(campus, import_id)
     with campus.acting_as(Attribution(undone_import_id=import_id)):
         for step in undo_plan.steps[:step_count]:
-            assert step.refused(campus.do(step.command)) == []
+            assert step.refused_changes(campus.do(step.command)) == []
     assert check_rooms(campus.batches) == []
-    return {change.transaction_id: change.obstacle or change.action for change in undo_plan.outcome()}
+    return {change.transaction_id: change.obstacle or change.action for change in undo_plan.all_changes()}
 
 
 def import_wrong_list(campus):
     """Release algebra and give its room away, move and reschedule the choir, and have a row denied."""
     with campus.acting_as(IMPORT):
         release(campus, "algebra")
-        campus.amend("choir", FROM_TODAY, hours=hours_of(["WE 08:00-10:00"]), seats=18)
+        campus.amend("choir", FROM_TODAY, hours=parse_meeting_times(["WE 08:00-10:00"]), seats=18)
         campus.move("choir", "A1", "A3", FROM_TODAY)
         assert campus.book("drawing", seats=15, **FROM_TODAY).classrooms == ("A1",)
         assert campus.book("ethics", hours=TUESDAY, seats=15, **FROM_TODAY).classrooms == ("A1",)
-        campus.book("huge", seats=900, origin=Origin.of(Requirements(900)).stored())
+        campus.book("huge", seats=900, origin=Origin.of(Requirements(900)).to_stored())
 
 
 @pytest.mark.parametrize("interrupted_after", range(6))
@@ -98,7 +98,7 @@ def test_undo_restores_every_meeting_even_if_it_was_interrupted(campus, interrup
     assert {name: campus.meetings(name) for name in before} == before
     assert campus.meetings("drawing") == campus.meetings("ethics") == []
     assert undo(campus) == {}
-    assert len(import_history(campus.history(), TERM).withdrawn) == 3, "a later list may request them again"
+    assert len(read_import_history(campus.history(), TERM).withdrawn) == 3, "a later list may request them again"
 
 
 def test_history_keeps_the_time_in_which_a_reinstated_booking_was_released(campus):
@@ -131,15 +131,15 @@ def test_history_keeps_the_time_in_which_a_reinstated_booking_was_released(campu
         ("drawing", "released", OPERATOR),
         ("algebra", "added", OPERATOR),
     ]
-    [lifecycle] = RequestQuery(history).with_id("algebra")
-    assert [step.sentence for step in steps(history, lifecycle, texts_of("en"))][-2:] == [
+    [lifecycle] = RequestQuery(history).find_by_id("algebra")
+    assert [step.sentence for step in describe_lifecycle_steps(history, lifecycle, get_translations("en"))][-2:] == [
         "Operator (ana) released the rooms: its row is no longer in the imported file",
         "Operator (ana) reinstated the booking: the import was undone",
     ]
     exporter, exported = EventExporter(), AllocationsFromExport()
     for batch in campus.batches:
-        for event in exporter.feed(batch):
-            exported.take(event)
+        for event in exporter.export_batch(batch):
+            exported.apply_event(event)
     assert list(exported.all()) == list(query.all())
 
 
@@ -151,7 +151,7 @@ def test_all_week_booking_is_reinstated_after_another_had_its_room():
         assert campus.book("store", hours=(), seats=60).classrooms == ("A3",)
     assert undo(campus) == {"store": "withdraw", "office": "reinstate"}
     history = campus.history()
-    holders = history.holders(history.terms[TERM], history.seq)
+    holders = history.room_occupants(history.terms[TERM], history.seq)
     assert [history.transaction_id(holder.row) for holder in holders] == ["office"]
     assert campus.book("late", hours=(), seats=60).status == "DENIED"
 
@@ -204,7 +204,7 @@ def test_booking_that_was_changed_or_lost_its_room_is_left_alone(campus, later_c
 def test_replaced_section_ends_up_with_exactly_one_booking(campus, later_change, outcome):
     origin = Origin.of(Requirements(50))._replace(replaces=(campus.history().answered[0],))
     with campus.acting_as(IMPORT):
-        campus.book("new", seats=50, origin=origin.stored(), **FROM_TODAY)
+        campus.book("new", seats=50, origin=origin.to_stored(), **FROM_TODAY)
         release(campus, "algebra")
     later_change(campus)
     assert undo(campus) == outcome
@@ -216,7 +216,7 @@ def test_two_imports_are_undone_one_after_the_other(campus):
     import_wrong_list(campus)
     with campus.acting_as(Attribution(import_id="second")):
         campus.amend("choir", FROM_TODAY, seats=19)
-        campus.amend("ethics", FROM_TODAY, hours=hours_of(["FR 08:00-10:00"]))
+        campus.amend("ethics", FROM_TODAY, hours=parse_meeting_times(["FR 08:00-10:00"]))
     assert undo(campus, import_id="second") == {"choir": "reverse", "ethics": "reverse"}
     assert set(undo(campus).values()) == {"withdraw", "dismiss", "reverse", "reinstate"}
     assert (campus.meetings("choir"), campus.meetings("ethics")) == (before, [])
@@ -237,12 +237,12 @@ def test_swap_of_rooms_is_reversed_although_another_booking_cannot_return(campus
 
 def test_denials_that_the_import_dismissed_or_replaced_need_a_decision_again(campus):
     for name in ("huge", "vast"):
-        campus.book(name, seats=900, origin=Origin.of(Requirements(900)).stored())
+        campus.book(name, seats=900, origin=Origin.of(Requirements(900)).to_stored())
     before = open_denials(campus.history(), TERM)
     with campus.acting_as(IMPORT):
         campus.do(CorrectPlacements("missing", TERM, OPERATOR, ROW_MISSING, dismisses=((1, "huge"),)))
         origin = Origin.of(Requirements(15))._replace(replaces=(campus.history().decided[before[1]],))
-        campus.book("smaller", seats=15, origin=origin.stored())
+        campus.book("smaller", seats=15, origin=origin.to_stored())
     assert (len(before), open_denials(campus.history(), TERM)) == (2, [])
     undo(campus)
     assert open_denials(campus.history(), TERM) == before
@@ -251,7 +251,7 @@ def test_denials_that_the_import_dismissed_or_replaced_need_a_decision_again(cam
 def test_later_exam_does_not_keep_a_section_from_being_reinstated(campus):
     with campus.acting_as(IMPORT):
         release(campus, "algebra")
-    exam = Requirements(50, hours=TUESDAY, group="algebra", weeks=week_set([6]))
+    exam = Requirements(50, hours=TUESDAY, group="algebra", weeks=week_mask([6]))
     assert campus.reserve("exam", 1, 0, term=TERM, accept=True, fit=exam).status == "ACCEPTED"
     assert undo(campus) == {"algebra": "reinstate"}
 

@@ -8,18 +8,26 @@ import pytest
 
 from es.replication.fold import Fold
 from ops.rooms.services.booking_editor import BookingEditor
-from ops.rooms.services.correction_effects import as_previewed, dry_run
+from ops.rooms.services.correction_effects import dry_run, pin_to_preview
 from projections.rooms.commands import CorrectPlacements, TermChangeResult
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import current_booking
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
 
-SERIES = {"hours": hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]), "first": "2027-03-15", "last": "2027-03-31"}
-TWICE_A_DAY = {"hours": hours_of(["MO 08:00-10:00", "MO 14:00-15:00"]), "first": "2027-03-15", "last": "2027-03-29"}
+SERIES = {
+    "hours": parse_meeting_times(["MO 08:00-10:00", "WE 08:00-10:00"]),
+    "first": "2027-03-15",
+    "last": "2027-03-31",
+}
+TWICE_A_DAY = {
+    "hours": parse_meeting_times(["MO 08:00-10:00", "MO 14:00-15:00"]),
+    "first": "2027-03-15",
+    "last": "2027-03-29",
+}
 LISTED = {"hours": (), "dates": (("2027-03-15", 480, 600), ("2027-03-18", 840, 900), ("2027-03-23", 480, 600))}
-ONCE = {"weeks": weeks_of(["4"])}
+ONCE = {"weeks": parse_week_ranges(["4"])}
 
 
 def at(text, minutes=60):
@@ -35,7 +43,7 @@ def course(campus):
 def select(campus, start, *, later=False):
     rooms = [text.split()[-1] for text in campus.meetings("course") if text.startswith(start)]
     editor = BookingEditor(course(campus), base(campus))
-    return editor.meeting(*at(start)[:2], room="".join(rooms), includes_later=later)
+    return editor.select_meeting(*at(start)[:2], room="".join(rooms), includes_later=later)
 
 
 def base(campus):
@@ -50,7 +58,7 @@ def apply_and_undo(campus, command):
         scratch.apply(batch)
     preview = dry_run(scratch, command, date.fromisoformat(TODAY))
     assert preview.refusal is None
-    assert isinstance(campus.do(as_previewed(command, preview)), TermChangeResult)
+    assert isinstance(campus.do(pin_to_preview(command, preview)), TermChangeResult)
     meetings = [text.replace(":00", "") for text in campus.meetings("course")]
     assert isinstance(campus.undo(), TermChangeResult)
     assert (course(campus).requirements, course(campus).placements) == (before.requirements, before.placements)
@@ -135,6 +143,6 @@ def test_new_time_applies_to_the_selected_meetings_in_the_chosen_room(
     selection = select(campus, start, later=later)
     command = selection.reschedule(at(new), weekdays)
     if room != "A1":
-        command = selection.editor.into_room(command, room)
+        command = selection.editor.with_destination_room(command, room)
     rooms = [room if meeting.endswith(" 11") else "A1" for meeting in expected]
     assert apply_and_undo(campus, command) == [" ".join(pair) for pair in zip(expected, rooms, strict=True)]

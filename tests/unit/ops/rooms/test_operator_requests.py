@@ -28,12 +28,12 @@ from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
 from ops.config.directory import config_in_force
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from ops.rooms import operator_requests as asking
 from ops.rooms import release as release_module
 from ops.rooms import term_close
 from ops.rooms.services import server_requests
-from ops.text.room_ranges import shortened
+from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -54,7 +54,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     2025-2 is closed. In 2026-1, t3 is confirmed, t4 is released and t5 is held.
     """
     directory = tmp_path_factory.mktemp("c")
-    assert aulario("init", "--dir", directory, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", directory, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2)
@@ -123,8 +123,8 @@ def test_program_requested_under_another_name_shows_both_names(cluster: Path, tm
 
 
 def test_consecutive_rooms_are_shortened_to_ranges() -> None:
-    assert shortened([]) is None
-    assert shortened(["A9", "A10", "A11", "B1", "B2", "Aula", "Aula", "C08", "C09", "C10", "C12"]) == (
+    assert abbreviate_room_ids([]) is None
+    assert abbreviate_room_ids(["A9", "A10", "A11", "B1", "B2", "Aula", "Aula", "C08", "C09", "C10", "C12"]) == (
         "A9\N{EN DASH}A11 B1 B2 Aula Aula C08\N{EN DASH}C10 C12"
     )
 
@@ -253,7 +253,7 @@ def test_invalid_arguments_are_usage_errors(cluster: Path, arguments: tuple[str,
 def test_reply_is_formatted_and_mapped_to_an_exit_status(
     request_: ReleaseRequest | CloseRequest, answer: Res | TermClosedReply, code: int, first_line: str
 ) -> None:
-    lines = list(asking._lines(request_, answer, REPLY_OPTIONS, 1.5))
+    lines = list(asking._reply_lines(request_, answer, REPLY_OPTIONS, 1.5))
     assert lines[0] == first_line
     assert asking._exit_code(answer) == code
     assert (lines[-1] == "receipt      epoch 4, seq 19, 1 copy, hash ab") == (code == 0)
@@ -263,11 +263,11 @@ def test_reply_is_formatted_and_mapped_to_an_exit_status(
 
 def test_unauthorized_key_suggests_keys_list() -> None:
     refused = Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked")
-    first, _, *_, last = asking._lines(RELEASE, refused, REPLY_OPTIONS, 2_054.0)
+    first, _, *_, last = asking._reply_lines(RELEASE, refused, REPLY_OPTIONS, 2_054.0)
     assert first == "UNAVAILABLE (NOT_LET_IN) in 2054.0 ms: nothing was asked"
     assert last.strip() == "aulario keys list --dir d"
     assert asking._exit_code(refused) == 3
-    assert "again" not in asking._fields(RELEASE, refused, REPLY_OPTIONS.again), "that would be refused, too"
+    assert "again" not in asking._reply_json_fields(RELEASE, refused, REPLY_OPTIONS.again), "that would be refused, too"
 
 
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
@@ -276,9 +276,9 @@ def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
     options = REPLY_OPTIONS._replace(again=again)
-    lines = [*asking._lines(request, unknown, options, 9.0)]
+    lines = [*asking._reply_lines(request, unknown, options, 9.0)]
     assert (lines[0].startswith("UNKNOWN in "), lines[-1].splitlines()[-1].strip()) == (True, again)
-    fields = asking._fields(request, unknown, again)
+    fields = asking._reply_json_fields(request, unknown, again)
     assert (fields["status"], fields["transaction_id"], fields["faculty_id"]) == ("UNKNOWN", "t3", 1)
     assert fields["again"] == again
     assert asking._exit_code(unknown) == 3
@@ -355,7 +355,7 @@ def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypat
         return NoReply(1_500)
 
     monkeypatch.setattr(server_requests, "ask_servers", ask_servers)
-    asking._send(config_in_force(cluster), RELEASE, asking.OPERATOR)
+    asking._send_timed_request(config_in_force(cluster), RELEASE, asking.OPERATOR)
     assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
@@ -383,7 +383,7 @@ def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedP
 
 
 def test_closing_the_current_term_prints_a_note(tmp_path: Path) -> None:
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     term = config_in_force(tmp_path).term
     process = close_term_on_fake_server(tmp_path, term)
     [reply] = json_lines(process.stdout)

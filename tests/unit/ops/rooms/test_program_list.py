@@ -7,7 +7,7 @@ from pathlib import Path
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
@@ -24,9 +24,11 @@ def test_program_list_shows_requested_and_allocated_rooms(tmp_path: Path) -> Non
     driver.allocate("t4", 3, 0, program_id=3, program="CIT1000 Física", term="2026-1")
     driver.allocate("t5", 1, 0, faculty_id=2, faculty="Artes", program="Sistemas")
     for day in ("MO", "TU"):
-        hours = Requirements(hours=hours_of([f"{day} 08:00-10:00"]))
+        hours = Requirements(hours=parse_meeting_times([f"{day} 08:00-10:00"]))
         driver.allocate(f"{day}1", 1, 0, program_id=2, program="SISTEMAS", fit=hours)
-    driver.allocate("WE1", 1, 0, faculty_id=2, faculty="Artes", fit=Requirements(hours=hours_of(["WE 08:00-10:00"])))
+    driver.allocate(
+        "WE1", 1, 0, faculty_id=2, faculty="Artes", fit=Requirements(hours=parse_meeting_times(["WE 08:00-10:00"]))
+    )
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()

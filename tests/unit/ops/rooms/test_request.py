@@ -21,9 +21,9 @@ from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context
 from ops.cli import cli
 from ops.config.directory import config_in_force
-from ops.rooms.request import _lines
+from ops.rooms.request import _result_lines
 from ops.rooms.services import submit
-from ops.terminal.exit_codes import leave_with
+from ops.terminal.exit_codes import run_and_exit
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
@@ -35,7 +35,7 @@ RETRY_COMMAND = "aulario request --dir d --faculty 1 x 7 2 --transaction-id t1"
 @pytest.mark.parametrize(("copies", "expected"), [(1, "1 copy"), (2, "2 copies")])
 def test_result_is_formatted_as_lines(copies: int, expected: str) -> None:
     granted = GRANTED._replace(receipt=Receipt(4, 19, "ab", copies))
-    assert list(_lines(granted, 11.7, RETRY_COMMAND, "--dir d")) == [
+    assert list(_result_lines(granted, 11.7, RETRY_COMMAND, "--dir d")) == [
         "ACCEPTED in 11.7 ms", "transaction  t1", "classrooms   2: C1 C2", "labs         1: L1",
         f"receipt      epoch 4, seq 19, {expected}, hash ab",
     ]  # fmt: skip
@@ -44,13 +44,15 @@ def test_result_is_formatted_as_lines(copies: int, expected: str) -> None:
 def test_unknown_outcome_prints_the_retry_command() -> None:
     """In this case the faculty itself replied UNKNOWN."""
     unknown = Res("t1", "UNKNOWN", None, "no definite result within 10000 ms; retry with the same transaction id")
-    first, second, *rest = _lines(unknown, 10_003.2, RETRY_COMMAND, "--dir d")
+    first, second, *rest = _result_lines(unknown, 10_003.2, RETRY_COMMAND, "--dir d")
     assert (first, second) == (f"UNKNOWN in 10003.2 ms: {unknown.reason}", "transaction  t1")
     assert RETRY_COMMAND in rest[0]
 
 
 def test_unauthorized_key_suggests_keys_list() -> None:
-    *_, last = _lines(Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked"), 2_054.0, RETRY_COMMAND, "--dir d")
+    *_, last = _result_lines(
+        Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked"), 2_054.0, RETRY_COMMAND, "--dir d"
+    )
     assert "aulario keys list --dir d" in last
 
 
@@ -115,7 +117,7 @@ def test_invalid_room_count_error_names_the_argument(
 def run(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> tuple[int, str]:
     """Run a command in this process. It must exit before it contacts the faculty."""
     with pytest.raises(SystemExit) as exit_info:
-        leave_with(lambda: cli.main(arguments, prog_name="aulario", standalone_mode=False))
+        run_and_exit(lambda: cli.main(arguments, prog_name="aulario", standalone_mode=False))
     assert isinstance(exit_info.value.code, int)
     return exit_info.value.code, capsys.readouterr().err
 

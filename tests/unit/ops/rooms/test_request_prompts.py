@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.request_prompts import request_instead
+from ops.rooms.request_prompts import resolve_mistake_warning
 
 REQUEST = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)
 
@@ -35,7 +35,7 @@ def test_answering_the_prompt_creates_a_request_with_a_new_id(
     monkeypatch: pytest.MonkeyPatch, res: Res, user_input: str, program: str, term: str | None, checks: bool
 ) -> None:
     monkeypatch.setattr(sys, "stdin", _Terminal(user_input))
-    new_request = request_instead(REQUEST, res)
+    new_request = resolve_mistake_warning(REQUEST, res)
     assert new_request is not None
     assert (new_request.program, new_request.term, new_request.checks) == (program, term, checks)
     assert new_request.transaction_id != "t1"
@@ -43,5 +43,5 @@ def test_answering_the_prompt_creates_a_request_with_a_new_id(
 
 def test_declined_duplicate_or_denial_creates_no_new_request(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", _Terminal("\n"))
-    assert request_instead(REQUEST, refused("REPEATED", "t0")) is None
-    assert request_instead(REQUEST, Res("t1", "DENIED", "NOT_ENOUGH_ROOMS")) is None
+    assert resolve_mistake_warning(REQUEST, refused("REPEATED", "t0")) is None
+    assert resolve_mistake_warning(REQUEST, Res("t1", "DENIED", "NOT_ENOUGH_ROOMS")) is None

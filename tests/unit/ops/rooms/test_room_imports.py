@@ -20,7 +20,7 @@ from nodes.imports.rooms import read_rooms
 from nodes.rooms.catalog_file import load_catalog
 from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import Room, default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.imports.files import workbook
@@ -93,7 +93,9 @@ def test_shared_room_has_a_row_per_section_and_the_csv_can_be_reimported(tmp_pat
     driver.begin_epoch()
     driver.do(OpenTerm("o1", "2026-1", tuple(Room(name, "classroom", "Campus", 40) for name in "AB"), "operator:ana"))
     for group, meeting in (("02", "TU 08:00-10:00"), ("01", "MO 08:00-10:00")):
-        driver.allocate(group, 1, 0, term="2026-1", fit=Requirements(30, hours=hours_of([meeting]), group=group))
+        driver.allocate(
+            group, 1, 0, term="2026-1", fit=Requirements(30, hours=parse_meeting_times([meeting]), group=group)
+        )
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()

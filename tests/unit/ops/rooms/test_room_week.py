@@ -13,7 +13,7 @@ from icalendar import Calendar
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
@@ -35,12 +35,17 @@ def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
     assert aulario("init", "--dir", directory).returncode == 0
     driver = Driver(RoomsMachine(Catalog.of(Room(name, "classroom", name[0], 45) for name in ("A1", "A2", "B1", "C1"))))
     driver.begin_epoch()
-    hours = hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 22:00-24:00"])
+    hours = parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50", "FR 22:00-24:00"])
     driver.allocate("t,1", 2, 0, program=PROGRAM, fit=Requirements(45, hours=hours, group="02"))
-    driver.allocate("t2", 1, 0, program_id=2, program="=Arte", fit=Requirements(hours=hours_of(["MO 09:50-12:00"])))
+    driver.allocate(
+        "t2", 1, 0, program_id=2, program="=Arte", fit=Requirements(hours=parse_meeting_times(["MO 09:50-12:00"]))
+    )
     driver.allocate("t3", 1, 0, program_id=3, program="Música")
     requirements = Requirements(
-        20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"])
+        20,
+        ("C1",),
+        hours=parse_meeting_times(["TU 08:00-10:00", "TH 08:00-10:00"]),
+        weeks=parse_week_ranges(["2-3", "5"]),
     )
     driver.allocate("t4", 1, 0, program_id=4, program="Taller", fit=requirements)
     log = LmdbLog.open(directory / "server-a")

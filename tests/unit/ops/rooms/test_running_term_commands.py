@@ -11,7 +11,7 @@ import pytest
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from projections.rooms.commands import Release
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
@@ -33,13 +33,13 @@ def run(tmp_path_factory):
     campus, directory = Campus(), tmp_path_factory.mktemp("campus")
     book(campus, "Algebra", seats=15, details=(("room", "=1+1"), ("teacher", "Ada Lovelace")))
     book(campus, "Botany", seats=30)
-    book(campus, "Drawing", hours_of(["TH 08:00-10:00"]), seats=60, first="2027-03-04", last="2027-04-01")
+    book(campus, "Drawing", parse_meeting_times(["TH 08:00-10:00"]), seats=60, first="2027-03-04", last="2027-04-01")
     campus.amend("Algebra", FROM_TODAY, seats=55)
     campus.do(Release("Botany", 1, OPERATOR, "canceled", **FROM_TODAY))
     campus.correct(closes=("A1",), **FROM_TODAY)
     campus.amend("Drawing", on("2027-03-11"), dates=(("2027-03-12", 600, 720),))
     campus.set_dates("summer", "2027-03-29", "2027-05-07")
-    book(campus, "Ethics", hours_of(["TU 08:00-10:00"]), "summer", seats=60)
+    book(campus, "Ethics", parse_meeting_times(["TU 08:00-10:00"]), "summer", seats=60)
     book(campus, "French", term="summer", seats=60)
     assert aulario("init", "--dir", directory).returncode == 0
     log = LmdbLog.open(directory / "server-a")

@@ -6,17 +6,17 @@ import pytest
 
 from ops.rooms.services.booking_editor import BookingEditor
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.text.amendments import times_by_pattern
+from ops.text.amendments import describe_times_by_pattern
 from projections.rooms.commands import NOT_FREE, Amendment
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.term_calendar import Occurrence
 from tests.unit.ops.rooms.test_corrections import EN, tried
 from tests.unit.ops.rooms.test_dated_changes import ALGEBRA, FROM_TODAY, TODAY, amend, apply, booking, on, release
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, Campus, october
 
-TU_TH = hours_of(["TU 08:00-10:00", "TH 08:00-10:00"])
+TU_TH = parse_meeting_times(["TU 08:00-10:00", "TH 08:00-10:00"])
 FRIDAY = Occurrence(october(30), 600, 720)
 
 
@@ -39,8 +39,8 @@ def late_october(campus):
 @pytest.fixture
 def with_exceptions(campus):
     """Cancel Wednesday, October 21, and move Wednesday, October 28 to Friday."""
-    apply(campus, editor(campus).meeting(october(21)).cancel())
-    apply(campus, editor(campus).meeting(october(28)).reschedule(FRIDAY))
+    apply(campus, editor(campus).select_meeting(october(21)).cancel())
+    apply(campus, editor(campus).select_meeting(october(28)).reschedule(FRIDAY))
     return campus
 
 
@@ -50,13 +50,13 @@ def test_exceptions_follow_their_meetings_to_new_weekdays(with_exceptions):
     assert "October 22" in cancelled and "stays cancelled" in cancelled
     assert "October 30" in moved and "in place of Thursday, October 29" in moved
     assert late_october(campus) == [20, 27, 30]
-    apply(campus, editor(campus).restore(october(29)))
+    apply(campus, editor(campus).restore_meeting(october(29)))
     assert late_october(campus) == [20, 27, 29]
 
 
 def test_exceptions_without_a_partner_are_named(with_exceptions):
     campus = with_exceptions
-    cancelled, moved = apply(campus, amend(campus, hours=hours_of(MO_WE[:1])))[-2:]
+    cancelled, moved = apply(campus, amend(campus, hours=parse_meeting_times(MO_WE[:1])))[-2:]
     assert "cancellation of Wednesday, October 21" in cancelled and "no longer applies" in cancelled
     assert "October 30" in moved and "in addition" in moved
     assert late_october(campus) == [19, 26, 30]
@@ -64,12 +64,12 @@ def test_exceptions_without_a_partner_are_named(with_exceptions):
 
 def test_moved_meeting_that_new_hours_overlap_is_named_as_dropped(with_exceptions):
     campus = with_exceptions
-    dropped = apply(campus, amend(campus, hours=hours_of([*MO_WE, "FR 11:00-13:00"])))[-1]
+    dropped = apply(campus, amend(campus, hours=parse_meeting_times([*MO_WE, "FR 11:00-13:00"])))[-1]
     assert "October 30, 10:00" in dropped and "is dropped" in dropped
 
 
 def test_new_weekday_names_the_room_move_that_it_drops(campus):
-    apply(campus, editor(campus).meeting(october(21), room="A-1").move("A-2"))
+    apply(campus, editor(campus).select_meeting(october(21), room="A-1").move("A-2"))
     assert apply(campus, amend(campus, hours=TU_TH))[-1] == "the move to A-2 no longer applies: October 21"
 
 
@@ -83,12 +83,12 @@ def test_restoring_is_refused_outside_the_range_in_a_break_and_without_a_room(wi
     campus = with_exceptions
     campus.book("Physics", "WE 08:00-10:00", seats=70)
     campus.do(campus.command(closes=("A-1",), first="2026-10-21", last="2026-10-21"))
-    assert tried(campus, editor(campus).restore(october(21)), TODAY).refusal.code == NOT_FREE
+    assert tried(campus, editor(campus).restore_meeting(october(21)), TODAY).refusal.code == NOT_FREE
     with pytest.raises(InvalidCorrection, match="in_break"):
-        editor(campus).restore(FALL.breaks[0].first)
-    apply(campus, editor(campus).change_range(FROM_TODAY._replace(last=october(20))))
+        editor(campus).restore_meeting(FALL.breaks[0].first)
+    apply(campus, editor(campus).change_date_range(FROM_TODAY._replace(last=october(20))))
     with pytest.raises(InvalidCorrection, match="not_cancelled"):
-        editor(campus).restore(october(21))
+        editor(campus).restore_meeting(october(21))
 
 
 def test_exact_change_of_times_discards_the_series(with_exceptions):
@@ -103,14 +103,14 @@ def test_exact_change_of_times_discards_the_series(with_exceptions):
 @pytest.mark.parametrize(("hour", "expected_start"), [(9, 17 * 60), (10, 8 * 60)])
 def test_new_hours_leave_a_meeting_that_has_ended_today(campus, day, hour, expected_start):
     scope = CorrectionScope(today=day, minute=hour * 60)
-    campus.do(amend(campus, scope, hours=hours_of(["MO 17:00-19:00", "WE 17:00-19:00"])))
+    campus.do(amend(campus, scope, hours=parse_meeting_times(["MO 17:00-19:00", "WE 17:00-19:00"])))
     meetings = [meeting for meeting in editor(campus).meetings if meeting.day >= day]
     assert [(meeting.day == day, meeting.start) for meeting in meetings[:2]] == [(True, expected_start), (False, 1020)]
 
 
 def test_a_change_of_weekday_is_not_described_as_two_meetings_a_week(campus):
     apply(campus, amend(campus, hours=TU_TH))
-    before, after = times_by_pattern(booking(campus).dated(booking(campus).meetings), EN)
+    before, after = describe_times_by_pattern(booking(campus).dated_times(booking(campus).meetings), EN)
     assert (before[:7], after[:7]) == ("Mon Wed", "Tue Thu")
 
 

@@ -10,13 +10,13 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.lab.scratch_directory import free_base_port
-from ops.log.event_summaries import with_calendars
-from ops.log.event_table import follow_events
-from ops.log.reader import committed
+from ops.lab.scratch_directory import find_free_base_port
+from ops.log.event_summaries import export_events_with_calendars
+from ops.log.event_table import print_events_as_they_arrive
+from ops.log.reader import committed_batches
 from projections.rooms.commands import Amendment, CorrectPlacements, Release
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
@@ -35,10 +35,10 @@ SYSTEMS_LINE = "Ingeniería de Sistemas.* B01-C02\N{EN DASH}B01-C08 B01-L01 B01-
 def cluster(tmp_path_factory):
     """A stopped cluster with a course, a whole-week allocation, and a denial whose id resembles the course's."""
     directory = tmp_path_factory.mktemp("terminal") / "cluster"
-    assert aulario("init", "--dir", directory, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", directory, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    requirements = Requirements(30, hours=hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]))
+    requirements = Requirements(30, hours=parse_meeting_times(["MO 08:00-10:00", "WE 08:00-10:00"]))
     driver.allocate(ALGEBRA, 1, 0, fit=requirements, program="Algebra", program_id=1)
     driver.allocate(SYSTEMS, 7, 2, program="Ingeniería de Sistemas", program_id=2)
     driver.reserve(DENIED, 900, 0, program="Medicina", program_id=3)
@@ -84,7 +84,7 @@ def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command)
 
 @pytest.mark.parametrize(("typed", "has_note"), [(SYSTEMS, False), ("74978b80", True)])
 def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     shutil.rmtree(tmp_path / "server-a")
     shutil.rmtree(tmp_path / "server-b")
     impatient = {"AULARIO_TIMING_ANSWER_MS": "1200"}
@@ -96,9 +96,9 @@ def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
 def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
     with closing(LmdbLog.open(cluster / "server-a")) as log:
         exporter = EventExporter()
-        chunks = [list(with_calendars(exporter, batch)) for batch in committed(log)]
+        chunks = [list(export_events_with_calendars(exporter, batch)) for batch in committed_batches(log)]
     with terminal(100) as lines:
-        follow_events(cluster / "server-a", chunks)
+        print_events_as_they_arrive(cluster / "server-a", chunks)
     header, _, *rows = lines
     assert header.split() == ["seq", "time", "type", "what"]
     assert [int(row.split()[0]) for row in rows] == [event["seq"] for chunk in chunks for event in chunk]
@@ -109,17 +109,17 @@ def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
 def test_following_the_log_widens_the_columns_for_a_longer_event_number(cluster):
     event = {"epoch": 1, "ts": 0, "actor": "server:a", "type": "EpochStarted", "body": {}}
     with terminal(100) as lines:
-        follow_events(cluster / "server-a", [[event | {"seq": seq}] for seq in (99_999, 100_000)])
+        print_events_as_they_arrive(cluster / "server-a", [[event | {"seq": seq}] for seq in (99_999, 100_000)])
     for header, row in (lines[0:3:2], lines[3:6:2]):
         assert row.index("EpochStarted") == header.index("type")
     assert lines[-1].startswith("100000  ")
 
 
 def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events(tmp_path):
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    requirements = Requirements(20, hours=hours_of(["MO 08:00-10:00"]))
+    requirements = Requirements(20, hours=parse_meeting_times(["MO 08:00-10:00"]))
     driver.allocate(ALGEBRA, 1, 0, fit=requirements, program="Algebra", program_id=1, term="2025-2")
     amendment = Amendment(1, ALGEBRA, seats=21)
     driver.do(CorrectPlacements("c1", "2025-2", "operator:ana", "late", amendments=(amendment,)))
@@ -146,7 +146,7 @@ def test_a_long_usage_error_is_wrapped(cluster):
     ("log tail -n 20", "what", ["362546fd", "74978b80"]),
 ])
 def test_row_with_many_rooms_stays_in_its_columns(tmp_path, command, column, cells):
-    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate(ALGEBRA, 10, 70, program="Medicina", program_id=1)

@@ -13,12 +13,12 @@ from xlsxwriter import Workbook
 
 from nodes.imports.requests import TermDetails, read_requests
 from ops.rooms.services.row_matching import TermRequests
-from ops.rooms.services.write_back import ReadOptions, file_with_rooms
-from ops.text.translations import texts_of
+from ops.rooms.services.write_back import ReadOptions, copy_file_with_rooms
+from ops.text.translations import get_translations
 from ops.web.rooms.actions import import_archive
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from projections.rooms.commands import Amendment, Release
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.imports.files import open_document, workbook
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus
@@ -47,7 +47,7 @@ def send(campus, transaction_id, program, fit, faculty_id=1, classrooms=1):
 def copy_of(campus, data, language="en", **options):
     data = data.encode() if isinstance(data, str) else data
     requests = TermRequests(campus.history, TERM)
-    return file_with_rooms(data, requests, FACULTIES, ReadOptions(**options), texts_of(language)).copy
+    return copy_file_with_rooms(data, requests, FACULTIES, ReadOptions(**options), get_translations(language)).copy
 
 
 def results(campus, text, **options):
@@ -88,7 +88,7 @@ def test_note_column_reflects_closures_and_amendments():
     assert results(campus, HEADER + ALGEBRA) == [("A-1", "October 12 to 21: no room")]
     campus = Campus(40)
     [algebra] = imported(campus, HEADER + ALGEBRA)
-    campus.correct(amendments=(Amendment(1, algebra, seats=62, hours=hours_of(["TU 08:00-10:00"])),))
+    campus.correct(amendments=(Amendment(1, algebra, seats=62, hours=parse_meeting_times(["TU 08:00-10:00"])),))
     too_small = "over capacity: 62 students, 40 seats in A-1"
     assert results(campus, HEADER + "Algebra,1,62,Tu 8:00-10:00\n") == [("A-1", too_small)]
     assert results(campus, HEADER + ALGEBRA) == [("A-1", f"allocated for other times: Tue 8:00-10:00; {too_small}")]
@@ -96,7 +96,7 @@ def test_note_column_reflects_closures_and_amendments():
 
 def test_cross_listed_sections_show_their_room_under_each_name():
     campus = Campus(70)
-    send(campus, "both", "Algebra", Requirements(60, hours=hours_of(MO_WE), group="01", also=("Logic B",)))
+    send(campus, "both", "Algebra", Requirements(60, hours=parse_meeting_times(MO_WE), group="01", also=("Logic B",)))
     expected = [("A-1", "cross-listed: Algebra 01, Logic B")] * 2
     assert results(campus, HEADER + ALGEBRA + "Logic,B,30,Mo We 8:00-10:00\n") == expected
 
@@ -251,11 +251,11 @@ def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     store, options = FileStore(tmp_path), ReadOptions(1, "program,hours", ["Fall"], FALL.first, True)
     for term, name in ("1a", "2a", "2b", "2c", "2c"):
         key = store.save(term, name, {1}, ImportFile(b"a\nb", options))
-    assert len(store.files()) == 3
-    assert [file.term for file in store.files()].count("1") == 1
+    assert len(store.list_files()) == 3
+    assert [file.term for file in store.list_files()].count("1") == 1
     assert store.load(key)[1] == (b"a\nb", options)
     store.save("3", "a", {1}, ImportFile(b"", options))
-    assert len(store.files()) == 3
+    assert len(store.list_files()) == 3
     (tmp_path / "web" / "lists" / key).write_bytes(b"damaged")
     assert store.load(key) is None
 
@@ -277,5 +277,5 @@ def test_row_finds_its_booking_after_changes_by_its_list_and_by_hand():
     registrar.book("Art A", 20, "TH 16:00-17:00")
     registrar.send("Art,A,40,Mo 8-10", HEADER)
     registrar.send("Art,A,40,Tu 8-10", HEADER)
-    registrar.amend(0, hours=hours_of(["WE 08:00-10:00"]))
+    registrar.amend(0, hours=parse_meeting_times(["WE 08:00-10:00"]))
     assert results(registrar, HEADER + "Art,A,40,Tu 8-10") == [("plain", "allocated for other times: Wed 8:00-10:00")]

@@ -13,7 +13,7 @@ import pytest
 
 from es.errors import LogWriteFailed
 from nodes.keys.key_file import KeysError
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, leave_with
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, run_and_exit
 from ops.terminal.options import process_options
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
@@ -44,7 +44,7 @@ def test_expected_error_prints_one_line_and_sets_the_exit_code(
         raise error
 
     with pytest.raises(SystemExit) as exit_info:
-        leave_with(command)
+        run_and_exit(command)
     assert (exit_info.value.code, capsys.readouterr().err) == (exit_code, f"Error: {message}\n")
 
 
@@ -53,7 +53,7 @@ def test_unexpected_exception_propagates() -> None:
         raise KeyError("x")
 
     with pytest.raises(KeyError):
-        leave_with(command)
+        run_and_exit(command)
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_process_exits_1_for_key_errors_and_3_for_other_failures(error: Exceptio
         raise error
 
     with pytest.raises(SystemExit) as exit_info:
-        leave_with(lambda: process.main([], standalone_mode=False))
+        run_and_exit(lambda: process.main([], standalone_mode=False))
     assert exit_info.value.code == exit_code
 
 

@@ -12,7 +12,7 @@ from nodes.rooms.wire.schema import CloseRequest, ProgramRequest, ReleaseRequest
 from ops.rooms import operator_requests as asking
 from ops.rooms import release as release_module
 from ops.rooms import request, term_close
-from ops.terminal.options import where_of
+from ops.terminal.options import format_cluster_flag
 
 TEXTS = ["plain", "two words", "it's", "--help", "-x", "-", "--", "--x=y"]
 OPERATOR = principal("operator:ana")
@@ -29,7 +29,7 @@ def words(command: str, verb: str) -> list[str]:
 @pytest.mark.parametrize("text", TEXTS)
 def test_request_retry_command_round_trips(text: str) -> None:
     original = ProgramRequest(text, 1, 2, text, partial=True, transaction_id=text)
-    arguments = words(request._retry_command(original, "2025-2", 7, where_of(Path(text), None)), "request")
+    arguments = words(request._retry_command(original, "2025-2", 7, format_cluster_flag(Path(text), None)), "request")
     params = request.request.make_context("request", arguments).params
     assert {
         "program": text, "classrooms": 1, "labs": 2, "term": text, "partial": True, "transaction_id": text,
@@ -39,7 +39,9 @@ def test_request_retry_command_round_trips(text: str) -> None:
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_release_retry_command_round_trips(text: str) -> None:
-    again = release_module._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
+    again = release_module._retry_command(
+        ReleaseRequest(text, 7, text), format_cluster_flag(Path("d"), Path(text)), OPERATOR
+    )
     params = release_module.release.make_context("release", words(again, "release")).params
     assert {
         "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "principal": OPERATOR,

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.terminal.output import in_a_row, print_rows, print_table, printable
+from ops.terminal.output import join_names, print_rows, print_table, printable_text
 from ops.terminal.wrapping import echo
 from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -48,7 +48,7 @@ def test_long_cell_is_wrapped_within_its_column(width: int) -> None:
 
 
 def test_control_characters_are_replaced() -> None:
-    assert printable("the \x1b[31mroof\u202e leaks\n") == "the �[31mroof� leaks�"
+    assert printable_text("the \x1b[31mroof\u202e leaks\n") == "the �[31mroof� leaks�"
 
 
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@x", " =1", "\N{FULLWIDTH EQUALS SIGN}1", "=cmd|' /C calc'!A1"])
@@ -56,7 +56,7 @@ def test_formula_like_text_is_escaped_in_csv_but_not_in_json(text: str, capsys: 
     row = {"program": text, "rooms": [text, "B01-C01"], "change": -1, "share": -0.5, "nothing": None, "of": "a=b"}
     print_rows([row], tuple(row), "csv")
     assert [*csv.reader(capsys.readouterr().out.splitlines())][1] == [
-        f"'{text}", f"'{in_a_row([text, 'B01-C01'])}", "-1", "-0.5", "", "a=b"
+        f"'{text}", f"'{join_names([text, 'B01-C01'])}", "-1", "-0.5", "", "a=b"
     ]  # fmt: skip
     print_rows([row], tuple(row), "json")
     assert json.loads(capsys.readouterr().out) == row

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.log.reader import opened
+from ops.log.reader import open_log_readonly
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.log.test_command import append
@@ -75,7 +75,7 @@ def test_command_without_output_needs_no_stdout(history: Path) -> None:
 
 @pytest.mark.parametrize("redirected", [">/dev/full", ">&-", "| true"])
 def test_audit_verdict_reaches_stderr_when_stdout_is_lost(history: Path, redirected: str) -> None:
-    with opened(history / "server-a") as log:
+    with open_log_readonly(history / "server-a") as log:
         confirmed = next(entry for batch in log.batches() for entry in batch.entries if entry.type == "Confirmed")
     if "true" not in redirected:
         code, stderr_lines = run_redirected("audit check", redirected, history)
@@ -96,7 +96,7 @@ def interrupted(self, data):
     os.kill(os.getpid(), signal.SIGINT)
     return taken
 
-streams.ready_streams()
+streams.install_safe_streams()
 streams._Stream.write = interrupted
 try:
     print("once", flush=True)
@@ -118,7 +118,7 @@ MORE_THAN_A_PIPE_TAKES = """
 import os
 from ops.terminal import streams
 
-streams.ready_streams()
+streams.install_safe_streams()
 try:
     print("line\\n" * 100_000)
 except KeyboardInterrupt:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from nodes.imports.files.diagnostics import SENTENCES
-from ops.text.translations import LANGUAGES, texts_of
+from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.queries.room_status import STATES
 
 
@@ -25,7 +25,7 @@ def fields(tables: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, fro
 
 
 def test_all_languages_have_the_same_texts_with_the_same_fields() -> None:
-    first, *other_languages = (dict(fields(texts_of(language)._tables)) for language in LANGUAGES)
+    first, *other_languages = (dict(fields(get_translations(language)._tables)) for language in LANGUAGES)
     for other in other_languages:
         assert other == first
 
@@ -33,15 +33,15 @@ def test_all_languages_have_the_same_texts_with_the_same_fields() -> None:
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_tables_parsed_one_by_one_equal_the_whole_catalog(language: str) -> None:
     text = resources.files("ops").joinpath(f"data/web.{language}.toml").read_text(encoding="utf-8")
-    assert dict(texts_of(language)._tables) == tomllib.loads(text)
+    assert dict(get_translations(language)._tables) == tomllib.loads(text)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_every_import_remark_is_translated(language: str) -> None:
-    assert texts_of(language).table("lists.remarks").keys() == SENTENCES.keys()
+    assert get_translations(language).table("lists.remarks").keys() == SENTENCES.keys()
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("table", ["rooms.states", "rooms.legend", "log.became"])
 def test_every_room_state_is_translated(language: str, table: str) -> None:
-    assert texts_of(language).table(table).keys() >= set(STATES)
+    assert get_translations(language).table(table).keys() >= set(STATES)

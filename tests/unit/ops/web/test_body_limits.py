@@ -18,7 +18,7 @@ from ops.web.api.problems import ApiError
 from ops.web.api.validation import parse_body
 from ops.web.forms import FORM_BYTES_MAX
 from ops.web.rooms import app as rooms_app
-from ops.web.server import page
+from ops.web.server import render_template
 from projections.rooms.domain.limits import DETAILS_MAX, ROOMS_MAX
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
 from tests.unit.rooms.decisions.test_dated_bookings import TERM, Campus
@@ -71,9 +71,9 @@ def upload(content):
 
 
 def test_no_route_reads_more_than_the_limit_of_a_form(site):
-    routes = [*sessions.routes(page)]
+    routes = [*sessions.build_routes(render_template)]
     for app in (rooms_app, api_app):
-        routes += app.part(site.config, site.directory, site.follower).routes
+        routes += app.build_app(site.config, site.directory, site.follower).routes
     paths = [route.path for route in routes if "POST" in route.methods]
     paths.remove("/registro/comprobar")  # it has no fields, and would start to verify the log
     assert {"/entrar", "/idioma", "/periodos/lista/{key}"} <= set(paths)

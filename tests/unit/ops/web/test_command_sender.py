@@ -2,7 +2,7 @@ import asyncio
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.web.rooms.actions.commands import AT_ONCE, CommandSender
 
 
@@ -11,10 +11,10 @@ def test_commands_that_fail_free_their_slots(tmp_path):
         raise OSError("too many open files")
 
     async def scenario():
-        sender = CommandSender(one_host(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
+        sender = CommandSender(single_host_config(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
         for key in range(AT_ONCE + 1):
             with pytest.raises(OSError, match="too many open files"):
                 await sender._send_once(key, lambda: sender._start_thread(fail), lambda: None)
-        sender._context.term()
+        sender._zmq_context.term()
 
     asyncio.run(scenario())

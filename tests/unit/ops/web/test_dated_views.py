@@ -11,10 +11,10 @@ from urllib.parse import quote, urlsplit
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.chat.bootstrap import ChatLocation
-from ops.cluster.sign_in_codes import new_code
-from ops.text.translations import texts_of
+from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.text.translations import get_translations
 from ops.web.api import app as api_app
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.tokens import READ_ONLY, create_token
@@ -24,10 +24,10 @@ from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
 from ops.web.rooms import app as rooms_app
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import build
+from ops.web.server import build_asgi_app
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
 
@@ -40,16 +40,16 @@ class Site:
     def __init__(self, campus, directory, faculties=1):
         self.campus, self.directory = campus, directory
         self.config = config = replace(
-            one_host(directory, cluster_id="campus", faculties=faculties), term=TERM, security="none"
+            single_host_config(directory, cluster_id="campus", faculties=faculties), term=TERM, security="none"
         )
         self.follower = LogFollower(config)
-        parts = [app.part(config, directory, self.follower) for app in (rooms_app, api_app)]
+        parts = [app.build_app(config, directory, self.follower) for app in (rooms_app, api_app)]
         people = UserSessions(config, directory)
-        self.app, _ = build(parts, people)
+        self.app, _ = build_asgi_app(parts, people)
         self.headers = {
             "host": "localhost",
             "accept-language": "en",
-            "cookie": f"aulario-http={people.sign_in(new_code(directory, ''))}",
+            "cookie": f"aulario-http={people.sign_in(create_sign_in_code(directory, ''))}",
             "authorization": f"Bearer {create_token(people, 't', [READ_ONLY]).secret}",
         }
 
@@ -101,14 +101,14 @@ class Site:
         location = ChatLocation(self.config, self.directory, self.directory)
         announcer = RoomAnnouncer(self.follower, RoomMapBuilder(self.follower, self.config), location)
         [event] = self.follower.log.events(types=ANNOUNCED_TYPES, limit=1)
-        [spanish] = announcer._translated(event).values()
-        return announcer.in_language(spanish, "en")
+        [spanish] = announcer._build_and_cache_announcements(event).values()
+        return announcer.translate_announcement(spanish, "en")
 
 
 @pytest.fixture(autouse=True)
 def set_clock(monkeypatch):
     monkeypatch.setattr(ApiContext, "require_current_data", lambda _: None)  # no process follows a log here
-    monkeypatch.setattr("ops.web.rooms.live.log_verification.LogVerifier.renew", lambda _: None)
+    monkeypatch.setattr("ops.web.rooms.live.log_verification.LogVerifier.verify_if_stale", lambda _: None)
     monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
     return lambda moment: monkeypatch.setenv("AULARIO_NOW", moment)
 
@@ -161,7 +161,7 @@ def test_api_lists_omit_past_meetings_unless_requested(campus, site):
 
 def test_meetings_pagination_is_stable_across_midnight(campus, site, set_clock):
     campus.book("exam", hours=(), dates=((TODAY, 600, 660),))
-    campus.book("zoology", hours=hours_of(["FR 08:00-09:00"]))
+    campus.book("zoology", hours=parse_meeting_times(["FR 08:00-09:00"]))
     next_url = site.api("/meetings?limit=2")["next"]
     set_clock("2027-03-11")
     assert [row["group"] for row in json.loads(site.get(next_url))["meetings"]] == ["zoology"]
@@ -176,7 +176,7 @@ def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_
             site.api("/rooms")["rooms"][2]["state"] == "shared", "exam" in site.get("/api/meetings"),
             "exam" in site.get("/api/day?room=A3"), "exam" in site.get("/aulas/semana?aula=A3&hojas=1"),
             "room classroom shared" in site.get("/aulas?vista=mapa").partition("aula=A2")[2],
-            "exam" in str(schedules.of("Sistemas", texts_of("en"))),
+            "exam" in str(schedules.get_schedule("Sistemas", get_translations("en"))),
         ]  # fmt: skip
 
     assert mentions_exam() == [True] * 6
@@ -186,7 +186,7 @@ def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_
 
 def test_date_queries_use_the_terms_that_contain_the_date(campus, site, set_clock):
     campus.set_dates("summer", "2027-04-05", "2027-05-28")
-    campus.book("botany", term="summer", hours=hours_of(["MO 10:00-12:00"]), seats=15)
+    campus.book("botany", term="summer", hours=parse_meeting_times(["MO 10:00-12:00"]), seats=15)
     assert [name for name, _ in site.classes("A1", "2027-04-05")] == ["algebra", "botany"]
     assert site.free("free_at=2027-04-05 10:00-11:00") == (TERM, ["A2", "A3"])
     assert site.free("free_at=May 3 10-11") == ("summer", ["A2", "A3"])
@@ -211,7 +211,7 @@ def test_details_are_searchable_but_public_views_show_only_the_title(site):
     schedule = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
     for public in (
         site.get("/api/day?room=A1&date=2027-03-15"), site.get("/aulas/semana?aula=A1&hojas=1"),
-        site.announcement(), str(schedule.of("Sistemas", texts_of("en"))),
+        site.announcement(), str(schedule.get_schedule("Sistemas", get_translations("en"))),
     ):  # fmt: skip
         assert "Rings" in public and "Noether" not in public
 
@@ -235,8 +235,8 @@ def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(cam
 
 
 def test_no_page_shows_weeks_beyond_the_term(campus, site):
-    campus.book("late", hours=hours_of(["TU 08:00-10:00"]), since=TODAY, skips_breaks=True)
-    campus.amend("algebra", FROM_TODAY, hours=hours_of(["MO 09:00-11:00"]))
+    campus.book("late", hours=parse_meeting_times(["TU 08:00-10:00"]), since=TODAY, skips_breaks=True)
+    campus.amend("algebra", FROM_TODAY, hours=parse_meeting_times(["MO 09:00-11:00"]))
     campus.amend("algebra", on("2027-03-15"), cancels=True)
     campus.correct(closes=("A3",), **FROM_TODAY)
     requests = [f"/solicitudes/{row['seq']}" for row in site.api("/requests")["requests"]]
@@ -252,7 +252,7 @@ def test_no_page_shows_weeks_beyond_the_term(campus, site):
 def test_joined_room_has_a_timetable_and_a_calendar(monkeypatch, tmp_path):
     rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
     joined = Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))
-    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.listed([*rooms, joined]))
+    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.in_given_order([*rooms, joined]))
     site = Site(Campus(), tmp_path)
     site.campus.book("large", seats=55)
     for url in ("/api/meetings?room=", "/api/calendar.ics?room=", "/aulas/semana?aula=", "/aulas/semana.ics?aula="):

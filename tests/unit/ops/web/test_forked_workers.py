@@ -32,7 +32,7 @@ def test_forked_worker_renders_from_its_own_copy_without_blocking_the_server(tmp
         return Response(state["text"], 201, {"X-Name": "b"})
 
     async def main():
-        pending = asyncio.create_task(ForkedWorkerPool().respond(render))
+        pending = asyncio.create_task(ForkedWorkerPool().render_in_worker(render))
         await asyncio.to_thread(wait_for_file, tmp_path / "started")
         state["text"] = "changed"
         (tmp_path / "continued").touch()

@@ -10,15 +10,15 @@ from urllib.parse import urlencode
 import pytest
 from click.testing import CliRunner
 
-from nodes.keys.key_management import make_missing
+from nodes.keys.key_management import create_missing_keys
 from ops.cli import cli
-from ops.cluster.listen_address import is_exposed, listening
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.listen_address import is_exposed, open_listeners
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.cluster.status_polling import fetch_status
-from ops.config.application_lookup import principals_of
-from ops.config.directory import config_in_force, prepare
-from ops.config.web_address import listen_port, page_url
-from ops.lab.scratch_directory import free_base_port
+from ops.config.application_lookup import initial_principals
+from ops.config.directory import config_in_force, prepare_cluster
+from ops.config.web_address import web_base_url, web_port
+from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import CommandExit
 from tests.process.running_cluster import spawn, wait_for
 from tests.waiting import WITHIN_S
@@ -37,21 +37,21 @@ ana = ["operator:local"]
 def directory(tmp_path_factory):
     """A stopped cluster whose web interface listens on every address and on a proxy's socket."""
     directory = tmp_path_factory.mktemp("web")
-    prepare(directory, base_port=free_base_port(), faculties=1, overrides={})
+    prepare_cluster(directory, base_port=find_free_base_port(), faculties=1, overrides={})
     with (directory / "aulario.toml").open("a") as file:
         file.write(WEB)
     config = config_in_force(directory)
-    make_missing(config.keys, principals_of(config))
+    create_missing_keys(config.keys, initial_principals(config))
     with spawn("web", "--dir", directory, "--listen", "0.0.0.0", stderr=directory / "stderr") as web:
         try:
-            wait_for(lambda: fetch_status(page_url(config)), "the web server")
+            wait_for(lambda: fetch_status(web_base_url(config)), "the web server")
             yield directory
         finally:
             web.terminate()
 
 
 def send(directory, path, headers, form=None, *, through_proxy=False):
-    connection = HTTPConnection("127.0.0.2", listen_port(config_in_force(directory)), timeout=WITHIN_S)
+    connection = HTTPConnection("127.0.0.2", web_port(config_in_force(directory)), timeout=WITHIN_S)
     if through_proxy:
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.settimeout(WITHIN_S)
@@ -65,7 +65,7 @@ def send(directory, path, headers, form=None, *, through_proxy=False):
 
 
 def test_listening_on_all_interfaces_warns_about_missing_encryption(directory):
-    port = listen_port(config_in_force(directory))
+    port = web_port(config_in_force(directory))
     warning = f"warning: the web interface listens on 0.0.0.0:{port} without encryption"
     assert warning in (directory / "stderr").read_text()
 
@@ -80,7 +80,7 @@ def test_the_user_header_is_accepted_only_from_the_proxy(directory):
     "host", ["192.0.2.7", "192.0.2.7:8080", "[2001:db8::7]:8080", "localhost:8080", "rooms.example.edu:9680"]
 )
 def test_sign_in_link_works_through_a_forwarded_port(directory, host):
-    form = {"code": new_code(directory)}
+    form = {"code": create_sign_in_code(directory)}
     assert send(directory, "/entrar", {"Host": host, "Origin": "http://192.0.2.8"}, form).status == 403
     signed_in = send(directory, "/entrar", {"Host": host, "Origin": f"http://{host}"}, form)
     cookie = signed_in.headers["Set-Cookie"].partition(";")[0]
@@ -103,16 +103,16 @@ def test_an_unlisted_host_name_is_refused(directory, host):
 )
 def test_only_loopback_and_the_given_address_are_bound(address, bound, exposed):
     address = address and ip_address(address)
-    with listening("the server", address, 0) as listeners:
+    with open_listeners("the server", address, 0) as listeners:
         assert [listener.getsockname()[0] for listener in listeners] == bound
     assert is_exposed(address) == exposed
 
 
 def test_bind_failure_names_the_address_and_closes_the_loopback_socket():
-    port = free_base_port()
+    port = find_free_base_port()
     with socket.create_server(("127.0.0.2", port)):
         error = f"the server cannot listen on 127.0.0.2:{port}: Address already in use"
-        with pytest.raises(CommandExit, match=error), listening("the server", ip_address("127.0.0.2"), port):
+        with pytest.raises(CommandExit, match=error), open_listeners("the server", ip_address("127.0.0.2"), port):
             pass
     socket.create_server(("127.0.0.1", port)).close()
 
@@ -135,7 +135,7 @@ def test_invalid_options_create_nothing(tmp_path, arguments, error):
 
 def test_responses_are_not_delayed_by_nagles_algorithm():
     with (
-        listening("the web server", None, 0) as [listener], socket.create_connection(listener.getsockname()),
+        open_listeners("the web server", None, 0) as [listener], socket.create_connection(listener.getsockname()),
         listener.accept()[0] as accepted,
     ):  # fmt: skip
         assert accepted.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from ops.cluster.listen_address import listening
+from ops.cluster.listen_address import open_listeners
 from ops.web import live_updates
 from ops.web.live_updates import CHANGES_MAX, PAGES_PER_TURN, Freshness, LiveUpdateHub
 from tests.waiting import WITHIN_S
@@ -20,7 +20,7 @@ def _without_pauses(monkeypatch):
 
 async def frames_after(hub, pages, count):
     """Open some pages, and return the first frames of one of them."""
-    streams = [hub.after(hub.place) for _ in range(pages)]
+    streams = [hub.frames_after(hub.current_cursor) for _ in range(pages)]
     first = asyncio.gather(*map(anext, streams))
     running = asyncio.create_task(hub.run())
     async with asyncio.timeout(WITHIN_S):
@@ -65,7 +65,7 @@ def test_live_update_deduplicates_changes_and_summarizes_many_requests_as_a_rang
 
 def test_accepted_connections_have_tcp_nodelay_set():
     with (
-        listening("web", None, 0) as [listener],
+        open_listeners("web", None, 0) as [listener],
         socket.create_connection(listener.getsockname()),
         listener.accept()[0] as accepted,
     ):

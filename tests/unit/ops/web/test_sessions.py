@@ -7,22 +7,22 @@ from hashlib import sha256
 import pytest
 from click.testing import CliRunner
 
-from nodes.keys.key_management import make_missing
+from nodes.keys.key_management import create_missing_keys
 from nodes.rooms.principals import principal
 from ops.cli import cli
 from ops.cluster.grants.model import DAY_US
-from ops.config.application_lookup import principals_of
-from ops.config.directory import config_in_force, prepare
-from ops.web.authentication import UserSessions, signer_of
+from ops.config.application_lookup import initial_principals
+from ops.config.directory import config_in_force, prepare_cluster
+from ops.web.authentication import UserSessions, load_cookie_signer
 
 COORDINATOR = (principal("faculty:1"), principal("program:1/*"))
 
 
 @pytest.fixture
 def people(tmp_path):
-    prepare(tmp_path, base_port=20_000, faculties=2, overrides={})
+    prepare_cluster(tmp_path, base_port=20_000, faculties=2, overrides={})
     config = config_in_force(tmp_path)
-    make_missing(config.keys, principals_of(config))
+    create_missing_keys(config.keys, initial_principals(config))
     return UserSessions(config, tmp_path)
 
 
@@ -33,7 +33,7 @@ def aulario(tmp_path):
 
 @pytest.fixture
 def operator(people, aulario):
-    return people.person(people.sign_in(code_in(aulario("web", "link", "--as", "operator:local"))))
+    return people.user_for_cookie(people.sign_in(code_in(aulario("web", "link", "--as", "operator:local"))))
 
 
 def code_in(result):
@@ -43,11 +43,11 @@ def code_in(result):
 
 def test_repeated_as_option_grants_every_principal_until_one_key_is_revoked(people, aulario):
     cookie = people.sign_in(code_in(aulario("web", "link", "--as", "faculty:1", "--as", "program:1/*")))
-    person = people.person(cookie)
+    person = people.user_for_cookie(cookie)
     assert person.speaks_as == COORDINATOR
     assert aulario("keys", "revoke", "program:1/*").exit_code == 0
-    assert people.person(cookie) is None
-    assert not people.lasts(person)
+    assert people.user_for_cookie(cookie) is None
+    assert not people.is_session_valid(person)
 
 
 def test_link_is_refused_if_any_principal_has_no_key(people, aulario, tmp_path):
@@ -59,52 +59,53 @@ def test_link_is_refused_if_any_principal_has_no_key(people, aulario, tmp_path):
 def test_codes_and_cookies_in_the_released_format_stay_valid(people, tmp_path):
     (tmp_path / "web/codes").mkdir()
     (tmp_path / "web/codes" / sha256(b"0123456789ABCDEF").hexdigest()).write_text("auditor:local")
-    assert people.person(people.sign_in("0123-4567-89ab-cdef")).speaks_as == (principal("auditor:local"),)
-    _, fingerprint = people.own_key("operator:local")
+    assert people.user_for_cookie(people.sign_in("0123-4567-89ab-cdef")).speaks_as == (principal("auditor:local"),)
+    _, fingerprint = people.key_for_new_session("operator:local")
     restricted, unrestricted = (
-        people.person(signer_of(tmp_path).dumps(["operator:local", fingerprint, flag])) for flag in (True, False)
+        people.user_for_cookie(load_cookie_signer(tmp_path).dumps(["operator:local", fingerprint, flag]))
+        for flag in (True, False)
     )
     assert restricted.speaks_as == (principal("operator:local"),)
     assert set(unrestricted.speaks_as) > set(COORDINATOR)
 
 
 def test_invitation_works_once_and_its_session_ends_when_it_is_revoked(people, operator, tmp_path):
-    code = people.invite(operator, 'Ana "Ñ" \\', COORDINATOR)
+    code = people.create_named_link(operator, 'Ana "Ñ" \\', COORDINATOR)
     cookie = people.sign_in(code.lower())
     assert people.sign_in(code) is None
-    person = people.person(cookie)
-    assert (person.speaks_as, person.label, person.name) == (COORDINATOR, 'Ana "Ñ" \\', None)
+    person = people.user_for_cookie(cookie)
+    assert (person.speaks_as, person.audit_name, person.name) == (COORDINATOR, 'Ana "Ñ" \\', None)
     last_act = json.loads((tmp_path / "web/acts.jsonl").read_text().splitlines()[-1])
-    assert (last_act["who"], last_act["act"]) == (person.label, "signed in")
+    assert (last_act["who"], last_act["act"]) == (person.audit_name, "signed in")
     people.grants.revoke([person.grant])
-    assert people.person(cookie) is None and people.sign_in(code) is None
-    assert not people.lasts(person)
+    assert people.user_for_cookie(cookie) is None and people.sign_in(code) is None
+    assert not people.is_session_valid(person)
 
 
 def test_invited_session_ends_when_one_of_its_keys_is_revoked(people, operator, aulario):
-    cookie = people.sign_in(people.invite(operator, "Ana", COORDINATOR))
+    cookie = people.sign_in(people.create_named_link(operator, "Ana", COORDINATOR))
     assert aulario("keys", "revoke", "program:1/*").exit_code == 0
-    assert people.person(cookie) is None
+    assert people.user_for_cookie(cookie) is None
 
 
 def test_invited_operator_books_for_every_faculty_but_is_no_other_operator(people, operator, aulario):
     assert aulario("keys", "new", "operator:eva").exit_code == 0
-    person = people.person(people.sign_in(people.invite(operator, "Ana", [operator.principal])))
+    person = people.user_for_cookie(people.sign_in(people.create_named_link(operator, "Ana", [operator.principal])))
     assert set(person.speaks_as) == set(people.local_principals()) - {principal("operator:eva")}
 
 
 def test_unused_link_lasts_seven_days_and_its_session_thirty(people, operator, monkeypatch, tmp_path):
-    unused = people.invite(operator, "Ana", COORDINATOR)
-    cookie = people.sign_in(people.invite(operator, "Eva", COORDINATOR))
+    unused = people.create_named_link(operator, "Ana", COORDINATOR)
+    cookie = people.sign_in(people.create_named_link(operator, "Eva", COORDINATOR))
     now_ns = time.time_ns()
 
     def names_after(days):
         monkeypatch.setattr("time.time_ns", lambda: now_ns + int(days * DAY_US * 1_000))
-        return [link.name for link in people.grants.all()]
+        return [link.name for link in people.grants.list_valid_grants()]
 
     assert names_after(6.9) == ["Ana", "Eva"]
     assert names_after(7.1) == ["Eva"] and people.sign_in(unused) is None
-    assert names_after(29.9) == ["Eva"] and people.person(cookie) is not None
-    assert names_after(30.1) == [] and people.person(cookie) is None
-    people.invite(operator, "Luz", COORDINATOR)
+    assert names_after(29.9) == ["Eva"] and people.user_for_cookie(cookie) is not None
+    assert names_after(30.1) == [] and people.user_for_cookie(cookie) is None
+    people.create_named_link(operator, "Luz", COORDINATOR)
     assert len(list(tmp_path.glob("web/invitations/*"))) == 1

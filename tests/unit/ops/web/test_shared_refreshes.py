@@ -11,7 +11,7 @@ from nodes.rooms.principals import faculty
 from ops.web import live_updates, shared_refreshes
 from ops.web.authentication import SignedInUser
 from ops.web.live_updates import Freshness, LiveUpdateHub
-from ops.web.sessions import language_of, person_of
+from ops.web.sessions import current_user, preferred_language
 from ops.web.shared_refreshes import REFRESH_HEADER, SharedRefreshMiddleware
 
 ANA = SignedInUser(None, "", (faculty(1),), "ana")
@@ -29,7 +29,11 @@ class Site:
         self.count += 1
         request, number = Request(scope), self.count
         await asyncio.sleep(0)
-        viewer = {"person": repr(person_of(request)), "language": language_of(request), "cookies": request.cookies}
+        viewer = {
+            "person": repr(current_user(request)),
+            "language": preferred_language(request),
+            "cookies": request.cookies,
+        }
         await JSONResponse(viewer | {"number": number})(scope, receive, send)
 
     async def get(self, person=ANA, path="/hoy", query=b"", method="GET", is_refresh=True, cookie="session=secret"):
@@ -88,7 +92,7 @@ def test_cached_page_is_rendered_again_after_a_change_or_on_expiry(monkeypatch):
 
     async def main():
         site = Site()
-        running, frames = asyncio.create_task(site.hub.run()), site.hub.after(site.hub.place)
+        running, frames = asyncio.create_task(site.hub.run()), site.hub.frames_after(site.hub.current_cursor)
         await site.get()
         site.hub.publish({"about": "log/"})
         await anext(frames)

@@ -15,7 +15,7 @@ from projections.rooms import events
 from projections.rooms.audit.checker import ObservedResult, audit_rooms, check_rooms
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import all_fields
@@ -57,7 +57,7 @@ def in_first_room(reserved):
 
 def with_fields(**values):
     def edit(reserved):
-        requirements = events.fit_of(reserved)._replace(**values)
+        requirements = events.recorded_requirements_of(reserved)._replace(**values)
         return type(reserved)(*reserved[: reserved._fields.index("seats")], *events.requirement_fields(requirements))
 
     return edit
@@ -92,7 +92,7 @@ def test_audit_treats_a_room_as_occupied_between_booking_dates_except_in_breaks(
 
 @pytest.mark.parametrize(("skips_breaks", "violations"), [(True, []), (False, DOUBLE_GRANT)])
 def test_skips_breaks_flag_decides_whether_listed_weeks_include_a_term_break(campus, skips_breaks, violations):
-    campus.book("first", weeks=weeks_of(["4-6"]), skips_breaks=skips_breaks)
+    campus.book("first", weeks=parse_week_ranges(["4-6"]), skips_breaks=skips_breaks)
     campus.book("second", **on(BREAK_MONDAY))
     assert forge(campus, "Reserved", in_first_room) == violations
 
@@ -135,7 +135,7 @@ def test_audit_reports_a_release_that_does_not_match_its_effective_date(campus, 
 
 
 def with_move_in_week_two(corrected):
-    return corrected._replace(changes=(events.PlacementMoved(1, "first", 0, 2, (), weeks_of(["2"])),))
+    return corrected._replace(changes=(events.PlacementMoved(1, "first", 0, 2, (), parse_week_ranges(["2"])),))
 
 
 @pytest.mark.parametrize(
@@ -150,7 +150,7 @@ def with_move_in_week_two(corrected):
 )
 def test_amendment_from_a_day_must_not_change_earlier_meetings(campus, edit, day):
     campus.book("first", seats=10)
-    campus.amend("first", {"since": TODAY}, hours=hours_of(["MO 10:00-12:00"]), seats=15)
+    campus.amend("first", {"since": TODAY}, hours=parse_meeting_times(["MO 10:00-12:00"]), seats=15)
     assert forge(campus, "Corrected", edit) == [
         f"past: transaction first of faculty 1 is amended from {TODAY} on, but its meeting on {day} changes"
     ]
@@ -175,7 +175,7 @@ def test_term_dates_must_not_shift_or_drop_specific_dates(campus, fields, forged
 
 @pytest.mark.parametrize(("details", "count"), [((), 0), ((("title", "Exam"),), 1)])
 def test_audit_tolerates_dropped_dates_only_in_logs_without_newer_event_versions(campus, details, count):
-    campus.book("exam", weeks=weeks_of(["7"]))
+    campus.book("exam", weeks=parse_week_ranges(["7"]))
     campus.book("other", details=details)
     campus.set_dates(TERM, None, "2027-04-16")
     assert len(forge(campus, "TermDated", lambda event: event._replace(last="2027-04-02"))) == count
@@ -215,7 +215,7 @@ def test_only_denied_requests_can_be_dismissed_and_only_by_their_faculty(campus)
 @pytest.fixture
 def older_campus(campus, monkeypatch):
     """A campus whose terms do not share rooms, as in older releases. The short term's weeks begin on Sunday."""
-    monkeypatch.setattr(Term, "taken_by_neighbors", lambda *_: 0)
+    monkeypatch.setattr(Term, "taken_by_other_terms", lambda *_: 0)
     campus.set_dates("short", "2027-03-07", "2027-03-28")
     return campus
 
@@ -231,7 +231,7 @@ def older_campus(campus, monkeypatch):
 )
 def test_collisions_between_terms_are_found_by_date(older_campus, hours, weeks, other_weeks, day):
     for name, term, week in (("first", TERM, weeks), ("second", "short", other_weeks)):
-        older_campus.book(name, term, hours_of([f"{hours} 08:00-10:00"]), weeks=weeks_of([week]))
+        older_campus.book(name, term, parse_meeting_times([f"{hours} 08:00-10:00"]), weeks=parse_week_ranges([week]))
     expected = [
         f"on {day}, room A1 is used by transaction first of faculty 1 in term spring "
         "and used by transaction second of faculty 1 in term short"

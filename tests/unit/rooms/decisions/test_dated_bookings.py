@@ -20,11 +20,11 @@ from projections.rooms.commands import (
 )
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import clock, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import format_time_of_day, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
 from tests.unit.rooms.driver import Driver
@@ -33,8 +33,8 @@ OPERATOR = "operator:ana"
 TERM = "spring"
 TODAY = "2027-03-10"
 """A Wednesday in week 3. The term runs from Monday, February 22 to April 9, with a break from March 22 to 26."""
-ROOMS = Catalog.listed([Room(f"A{number}", "classroom", "A", 20 * number) for number in (1, 2, 3)])
-MONDAY = hours_of(["MO 08:00-10:00"])
+ROOMS = Catalog.in_given_order([Room(f"A{number}", "classroom", "A", 20 * number) for number in (1, 2, 3)])
+MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 
 
 class Campus(Driver):
@@ -68,11 +68,11 @@ class Campus(Driver):
         restored.restore(self.machine.to_plain())
         assert state_digest(Fold([restored])) == state_digest(Fold([self.machine]))
         history = RequestHistory.of(self.batches)
-        [row] = history.rows_with(name)
-        calendar = history.terms[history.wish_of(row).term].calendar_at(history.seq)
+        [row] = history.rows_with_id(name)
+        calendar = history.terms[history.parameters_of(row).term].calendar_at(history.seq)
         placements = (history.past_placements if history.ended[row] else history.placements)(row, history.seq)
         return sorted(
-            f"{day:%m-%d} {clock(start)} {ROOMS.ids[room]}"
+            f"{day:%m-%d} {format_time_of_day(start)} {ROOMS.ids[room]}"
             for room, times, _ in placements
             for day, start, _ in DatedTimes(times, history.hours(row), calendar).occurrences()
         )
@@ -99,7 +99,7 @@ def running(campus):
 
 
 def test_courses_that_end_and_begin_in_one_week_share_a_room(campus):
-    hours = hours_of(["MO 08:00-10:00", "WE 08:00-10:00"])
+    hours = parse_meeting_times(["MO 08:00-10:00", "WE 08:00-10:00"])
     campus.book("early", hours=hours, seats=60, last="2027-03-01")
     campus.book("late", hours=hours, seats=60, first="2027-03-03", last="2027-03-08")
     assert campus.meetings("early") == ["02-22 08:00 A3", "02-24 08:00 A3", "03-01 08:00 A3"]
@@ -109,9 +109,9 @@ def test_courses_that_end_and_begin_in_one_week_share_a_room(campus):
 @pytest.mark.parametrize(
     ("fields", "days"),
     [
-        ({"weeks": weeks_of(["4-6"]), "skips_breaks": True}, ["03-15", "03-29"]),
-        ({"weeks": weeks_of(["4-6"])}, ["03-15", "03-22", "03-29"]),
-        ({"weeks": weeks_of(["5"]), "skips_breaks": True}, ["03-22"]),
+        ({"weeks": parse_week_ranges(["4-6"]), "skips_breaks": True}, ["03-15", "03-29"]),
+        ({"weeks": parse_week_ranges(["4-6"])}, ["03-15", "03-22", "03-29"]),
+        ({"weeks": parse_week_ranges(["5"]), "skips_breaks": True}, ["03-22"]),
         ({"first": "2027-03-15", "last": "2027-03-30"}, ["03-15", "03-29"]),
         ({"since": TODAY}, ["03-15", "03-29", "04-05"]),
         ({"since": TODAY, "first": "2027-03-08", "last": "2027-03-15"}, ["03-08", "03-15"]),
@@ -152,14 +152,14 @@ def test_retry_on_a_later_day_or_with_other_details_is_the_same_request(campus):
 
 
 def test_retry_with_dates_matches_a_request_that_an_older_release_rounded_to_weeks(campus):
-    first = campus.book("course", weeks=weeks_of(["2-4"]))
-    assert campus.book("course", weeks=weeks_of(["2-4"]), first="2027-03-03", last="2027-03-15") == first
+    first = campus.book("course", weeks=parse_week_ranges(["2-4"]))
+    assert campus.book("course", weeks=parse_week_ranges(["2-4"]), first="2027-03-03", last="2027-03-15") == first
 
 
 def test_undated_request_that_conflicts_only_with_past_meetings_is_booked_from_today(campus):
-    campus.book("exam", seats=60, weeks=weeks_of(["2"]))
+    campus.book("exam", seats=60, weeks=parse_week_ranges(["2"]))
     assert campus.book("whole", seats=60, since=WHOLE_TERM).status == "DENIED"
-    assert campus.book("stated", seats=60, weeks=weeks_of(["2-4"])).status == "DENIED"
+    assert campus.book("stated", seats=60, weeks=parse_week_ranges(["2-4"])).status == "DENIED"
     assert campus.book("seminar", seats=60).fit.since == TODAY
     assert campus.meetings("seminar") == ["03-15 08:00 A3", "03-29 08:00 A3", "04-05 08:00 A3"]
 
@@ -169,7 +169,7 @@ def test_release_from_today_keeps_past_meetings_and_frees_the_room_for_new_booki
     assert campus.do(Release("algebra", 1, OPERATOR, "ended", first="2027-03-29")).code == "BAD_FIELD"
     assert campus.do(Release("algebra", 1, OPERATOR, "ended", since=TODAY)).code == "RELEASED"
     assert campus.meetings("algebra") == [meeting.replace("A1", "A3") for meeting in PAST]
-    assert campus.book("exam", seats=60, weeks=weeks_of(["2"])).status == "DENIED"
+    assert campus.book("exam", seats=60, weeks=parse_week_ranges(["2"])).status == "DENIED"
     assert campus.book("office", hours=(), seats=60).classrooms == ("A3",)
 
 
@@ -183,13 +183,13 @@ def test_larger_enrollment_moves_only_future_meetings(running):
 def test_changing_hours_keeps_past_meetings_and_single_date_exceptions(running):
     running.move("algebra", "A1", "A3", on("2027-03-29"))
     running.amend("algebra", on("2027-04-05"), dates=(("2027-04-06", 600, 720),))
-    running.amend("algebra", FROM_TODAY, hours=hours_of(["MO 09:00-11:00"]))
+    running.amend("algebra", FROM_TODAY, hours=parse_meeting_times(["MO 09:00-11:00"]))
     assert running.meetings("algebra") == [*PAST, "03-15 09:00 A1", "03-29 09:00 A3", "04-06 10:00 A1"]
 
 
 def test_changing_hours_for_the_whole_term_leaves_an_unplaced_meeting_unplaced(running):
     running.move("algebra", "A1", "", on("2027-03-01"))
-    running.amend("algebra", {}, hours=hours_of(["MO 08:00-09:30"]))
+    running.amend("algebra", {}, hours=parse_meeting_times(["MO 08:00-09:30"]))
     assert [meeting[:5] for meeting in running.meetings("algebra")] == ["02-22", "03-08", "03-15", "03-29", "04-05"]
 
 
@@ -205,7 +205,7 @@ def test_cancelling_one_or_all_later_meetings_frees_the_room(running):
     ("scope", "values"),
     [
         (FROM_TODAY, {"seats": 50}),
-        (FROM_TODAY, {"hours": hours_of(["TU 08:00-10:00"])}),
+        (FROM_TODAY, {"hours": parse_meeting_times(["TU 08:00-10:00"])}),
         (on("2027-03-15"), {"cancels": True}),
         (on("2027-03-15"), {"dates": (("2027-03-16", 480, 600),)}),
         ({}, {"details": (("title", "Algebra"),)}),
@@ -236,7 +236,7 @@ def test_shortening_a_term_is_refused_for_a_dated_exam_but_not_for_weekly_meetin
 
 
 def test_initial_term_dates_must_match_the_start_date_assumed_by_an_import(campus):
-    campus.book("exam", term="draft", weeks=weeks_of(["8"]), term_start="2028-02-21")
+    campus.book("exam", term="draft", weeks=parse_week_ranges(["8"]), term_start="2028-02-21")
     assert "exam on 2028-04-10" in campus.set_dates("draft", "2028-02-14", "2028-06-01").reason
     assert isinstance(campus.set_dates("draft", "2028-02-22", "2028-06-01"), TermChangeResult)
 
@@ -273,7 +273,7 @@ def test_move_of_meetings_with_overlapping_hours_on_different_dates_can_be_undon
 def test_exact_amendment_from_today_that_changes_a_past_meeting_is_refused():
     campus = Campus()
     campus.book("lecture")
-    reply = campus.amend("lecture", {"since": TODAY, "exact": True}, hours=hours_of(["MO 10:00-12:00"]))
+    reply = campus.amend("lecture", {"since": TODAY, "exact": True}, hours=parse_meeting_times(["MO 10:00-12:00"]))
     assert (reply.code, "on 2027-02-22 would change" in reply.reason) == ("OVERTAKEN", True)
 
 
@@ -293,7 +293,7 @@ def test_rescheduling_a_past_meeting_keeps_its_original_enrollment(campus):
 
 
 def test_amending_hours_adds_no_past_meetings_to_a_section_that_has_not_met(campus):
-    campus.book("seminar", hours=hours_of(["TH 08:00-10:00"]), first="2027-03-08", last="2027-03-19")
+    campus.book("seminar", hours=parse_meeting_times(["TH 08:00-10:00"]), first="2027-03-08", last="2027-03-19")
     campus.amend("seminar", FROM_TODAY, hours=MONDAY)
     assert campus.meetings("seminar") == ["03-15 08:00 A1"]
 
@@ -307,7 +307,7 @@ def test_rescheduling_a_meeting_to_a_time_without_a_free_room_is_refused(running
 
 def test_resubmitting_previewed_changes_moves_the_same_meetings(campus):
     campus.book("office", hours=())
-    change = PlacementChange(1, "office", "A1", "A2", weeks=weeks_of(["4"]))
+    change = PlacementChange(1, "office", "A1", "A2", weeks=parse_week_ranges(["4"]))
     scope = {"since": "2027-03-15", "last": "2027-03-21"}
     command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **scope)
     campus.correct(changes=campus.machine.decide(command, 0).answer.changes, **scope)
@@ -330,8 +330,8 @@ def test_room_closed_in_an_overlapping_term_cannot_be_booked_but_can_be_closed(r
 
 def test_new_hours_for_a_list_of_dates_must_cover_its_weekdays(campus):
     campus.book("talks", dates=(("2027-03-15", 480, 600), ("2027-03-30", 480, 600)))
-    assert "other weekdays" in campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00"])).reason
-    campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00", "TU 10:00-12:00"]))
+    assert "other weekdays" in campus.amend("talks", FROM_TODAY, hours=parse_meeting_times(["MO 10:00-12:00"])).reason
+    campus.amend("talks", FROM_TODAY, hours=parse_meeting_times(["MO 10:00-12:00", "TU 10:00-12:00"]))
     assert campus.meetings("talks") == ["03-15 10:00 A1", "03-30 10:00 A1"]
 
 
@@ -340,12 +340,12 @@ def test_amendment_of_an_unknown_transaction_is_refused(campus):
 
 
 def test_move_without_a_free_room_is_refused_even_if_the_dates_include_a_break(campus):
-    campus.book("choir", hours=hours_of(["MO 08:00-10:00", "SA 08:00-10:00"]), seats=50)
+    campus.book("choir", hours=parse_meeting_times(["MO 08:00-10:00", "SA 08:00-10:00"]), seats=50)
     assert campus.move("choir", "A3", None, {"first": "2027-03-22", "last": "2027-03-27"}).code == "NOT_FREE"
 
 
 def test_amendment_of_weeks_can_skip_term_breaks(running):
-    running.amend("algebra", {}, weeks=weeks_of(["4-6"]), skips_breaks=True)
+    running.amend("algebra", {}, weeks=parse_week_ranges(["4-6"]), skips_breaks=True)
     assert running.meetings("algebra") == ["03-15 08:00 A1", "03-29 08:00 A1"]
 
 
@@ -361,7 +361,7 @@ def test_amendment_of_weeks_can_skip_term_breaks(running):
 def test_moved_meeting_in_a_break_resumes_only_if_its_week_is_booked(running, scope, week, expected):
     running.amend("algebra", on("2027-03-01"), dates=(("2027-03-02", 600, 720),))
     running.set_dates(TERM, None, None, (("2027-03-01", "2027-03-05", "Strike"),))
-    result = running.amend("algebra", scope, weeks=weeks_of([week]), skips_breaks=True)
+    result = running.amend("algebra", scope, weeks=parse_week_ranges([week]), skips_breaks=True)
     assert isinstance(result, TermChangeResult)
     assert running.meetings("algebra") == expected
 
@@ -376,7 +376,7 @@ def test_room_cannot_be_renamed_to_one_that_an_overlapping_term_uses_at_the_same
 
 
 def test_previewed_change_that_affects_only_a_term_break_can_be_resubmitted(running):
-    change = PlacementChange(1, "algebra", "A1", "A2", weeks=weeks_of(["5"]))
+    change = PlacementChange(1, "algebra", "A1", "A2", weeks=parse_week_ranges(["5"]))
     command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **on("2027-03-22"))
     changes = running.machine.decide(command, 0).answer.changes
     assert isinstance(running.correct(changes=changes, **on("2027-03-22")), TermChangeResult)
@@ -386,7 +386,7 @@ def test_section_whose_meetings_all_fall_in_breaks_lacks_no_room(campus):
     def shortages():
         return list(PlacementQuery(RequestHistory.of(campus.batches), TERM).shortages())
 
-    campus.book("seminar", weeks=weeks_of(["5-6"]), skips_breaks=True)
+    campus.book("seminar", weeks=parse_week_ranges(["5-6"]), skips_breaks=True)
     campus.move("seminar", "A1", "", {})
     assert len(shortages()) == 1
     campus.set_dates(TERM, None, None, (("2027-03-29", "2027-03-29", "Holiday"),))
@@ -401,12 +401,14 @@ def test_retry_after_a_move_from_today_names_only_the_current_room(running):
 @pytest.mark.parametrize("fields", [{"details": (("title", "Algebra"),)}, {"origin": (("row", "7"),)}])
 def test_details_and_origin_do_not_affect_allocation(fields):
     rooms = [Room("A1", "classroom", "A", 20), Room("A2", "classroom", "A", 20)]
-    catalog = Catalog.listed([*rooms, Room("A1+A2", "classroom", "A", 40, parts=("A1", "A2"))])
+    catalog = Catalog.in_given_order([*rooms, Room("A1+A2", "classroom", "A", 40, parts=("A1", "A2"))])
     results = []
     for requirements in (None, Requirements(**fields)):
         driver = Driver(RoomsMachine(catalog))
         driver.begin_epoch()
         result = driver.reserve("talk", 1, 0, fit=requirements, accept=True)
         history = RequestHistory.of(driver.batches)
-        results.append((result.classrooms, history.wish_of(0).policy, reason_of(history, history.decided[0])))
+        results.append(
+            (result.classrooms, history.parameters_of(0).policy, build_explanation(history, history.decided[0]))
+        )
     assert results[0] == results[1]

@@ -24,7 +24,7 @@ from projections.rooms.commands import (
 from projections.rooms.decisions import replacement_rooms
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.limits import Quotas
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -32,7 +32,7 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import preview_correction
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.shortfalls import shortfall_of
@@ -57,11 +57,11 @@ class Campus(Driver):
 
     def __init__(self, *seats, name="A-{}"):
         rooms = [Room(name.format(number), "classroom", "A", size) for number, size in enumerate(seats, start=1)]
-        super().__init__(RoomsMachine(Catalog.listed(rooms), calendars={TERM: FALL}))
+        super().__init__(RoomsMachine(Catalog.in_given_order(rooms), calendars={TERM: FALL}))
         self._ids = map(str, count())
 
     def book(self, name, *hours, seats=30, weeks=(), **fields):
-        requirements = Requirements(seats, hours=hours_of(hours), weeks=weeks_of(weeks), **fields)
+        requirements = Requirements(seats, hours=parse_meeting_times(hours), weeks=parse_week_ranges(weeks), **fields)
         self.reserve(name, 1, 0, fit=requirements, program=name, program_id=int(next(self._ids)))
         return self.accept(name).classrooms
 
@@ -96,7 +96,7 @@ class Campus(Driver):
 
     def last_export(self):
         exporter = EventExporter()
-        return [event for batch in self.batches for event in exporter.feed(batch)][-1]["body"]
+        return [event for batch in self.batches for event in exporter.export_batch(batch)][-1]["body"]
 
 
 def test_a_closure_from_wednesday_to_monday_moves_only_those_meetings():
@@ -126,7 +126,7 @@ def test_section_returns_to_its_room_after_a_two_week_closure():
 def test_short_closure_moves_only_the_overlapping_meeting():
     campus = Campus(40, 40)
     campus.book("Algebra", "TU 08:00-10:00", "TU 10:00-11:00")
-    campus.close("A-1", FALL.periods(october(13), october(13), hours_of(["TU 09:00-09:30"])))
+    campus.close("A-1", FALL.periods(october(13), october(13), parse_meeting_times(["TU 09:00-09:30"])))
     assert [meeting[1:4] for meeting in campus.query.meetings_on(october(13))] == [(480, 600, "A-2"), (600, 660, "A-1")]
     assert campus.days_in("Algebra", "A-2") == [october(13)]
     assert campus.query.closures()[0].when.occurrences() == [(october(13), 540, 570)]
@@ -156,7 +156,7 @@ def test_temporarily_closed_room_is_not_suggested_as_a_remedy():
     assert campus.book("Algebra", *MO_WE) == ()
     history = campus.history
     number = history.decided[0]
-    shortfall = shortfall_of(history, number, reason_of(history, number))
+    shortfall = shortfall_of(history, number, build_explanation(history, number))
     assert (shortfall.blocked, shortfall.remedies) == ([(["A-1"], [40], [])], [])
 
 
@@ -165,7 +165,7 @@ def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
     campus.book("Algebra", "MO 12:00-13:00", "WE 12:00-13:00")
     campus.book("Biology", "MO 12:00-13:30", "FR 12:00-13:00")
     swap = Change(1, "Algebra", "A-1", "A-2"), Change(1, "Biology", "A-2", "A-1")
-    campus.correct(changes=swap, at=(Period(hours_of(["MO 12:00-13:00"])),))
+    campus.correct(changes=swap, at=(Period(parse_meeting_times(["MO 12:00-13:00"])),))
     weekdays = {
         (name, room): {day.weekday() for day in campus.days_in(name, room)}
         for name in ("Algebra", "Biology") for room in ("A-1", "A-2")
@@ -179,12 +179,14 @@ def test_a_section_that_outgrows_its_room_keeps_it_until_a_larger_one_is_free():
     campus.book("Biology", *MO_WE)
     enlargement = (Amendment(1, "Algebra", seats=62),)
     assert campus.correct(amendments=enlargement).changes == ()
-    assert [(section.program, section.fit.seats) for section in campus.query.over_capacity()] == [("Algebra", 62)]
-    retry = campus.reserve("Algebra", 1, 0, fit=Requirements(30, hours=hours_of(MO_WE)), program_id=0)
+    assert [(section.program, section.fit.seats) for section in campus.query.over_capacity_sections()] == [
+        ("Algebra", 62)
+    ]
+    retry = campus.reserve("Algebra", 1, 0, fit=Requirements(30, hours=parse_meeting_times(MO_WE)), program_id=0)
     assert retry.status == "ACCEPTED"
     campus.do(Release("Biology", 1, ANA, "canceled"))
     assert campus.correct(amendments=enlargement).changes == (Change(1, "Algebra", "A-1", "A-2"),)
-    assert campus.query.over_capacity() == []
+    assert campus.query.over_capacity_sections() == []
 
 
 def test_amendment_to_hours_without_a_free_room_is_refused():
@@ -192,10 +194,10 @@ def test_amendment_to_hours_without_a_free_room_is_refused():
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", "FR 08:00-10:00")
     state_before = campus.machine.to_plain()
-    amendment = Amendment(1, "Algebra", hours=hours_of(["FR 09:00-11:00"]))
+    amendment = Amendment(1, "Algebra", hours=parse_meeting_times(["FR 09:00-11:00"]))
     assert campus.correct(amendments=(amendment,), allow_unplaced=True).code == "NOT_FREE"
     assert campus.machine.to_plain() == state_before
-    campus.correct(amendments=(amendment, Amendment(1, "Biology", hours=hours_of(MO_WE))))
+    campus.correct(amendments=(amendment, Amendment(1, "Biology", hours=parse_meeting_times(MO_WE))))
     assert {day.weekday() for day in campus.days_in("Algebra", "A-1")} == {4}
 
 
@@ -204,7 +206,7 @@ def test_a_section_without_a_room_gets_one_at_its_new_hours():
     campus.book("Algebra", *MO_WE)
     campus.correct(changes=(Change(1, "Algebra", "A-1", ""),))
     campus.book("Biology", *MO_WE)
-    campus.correct(amendments=(Amendment(1, "Algebra", hours=hours_of(["FR 08:00-10:00"])),))
+    campus.correct(amendments=(Amendment(1, "Algebra", hours=parse_meeting_times(["FR 08:00-10:00"])),))
     assert len(campus.days_in("Algebra", "A-1")) == 16
 
 
@@ -239,14 +241,14 @@ def test_closure_relocates_meetings_by_date_and_leaves_the_rest_unplaced():
     second_preview = preview_correction(campus.machine, command._replace(changes=preview.answer.changes))
     assert campus.do(command) == preview.answer == second_preview.answer
     assert campus.days_in("Algebra", "A-2") == [october(12), october(19), october(21)]
-    unplaced = [section.unplaced.date_ranges() for section in campus.query.unplaced()]
+    unplaced = [section.unplaced.date_ranges() for section in campus.query.unplaced_sections()]
     assert unplaced == [[(october(14), october(14))], [(october(16), october(16))]]
     assert [section.unplaced for section in preview.sections] == [
-        section.unplaced for section in campus.query.unplaced()
+        section.unplaced for section in campus.query.unplaced_sections()
     ]
     campus.do(Release("Exam", 1, ANA, "canceled"))
     campus.correct(changes=(PlacementChange(1, "Algebra", "", None),))
-    assert [section.program for section in campus.query.unplaced()] == ["Biology"]
+    assert [section.program for section in campus.query.unplaced_sections()] == ["Biology"]
 
 
 def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts():
@@ -263,7 +265,7 @@ def test_undo_restores_placements_and_closures_unless_a_later_change_conflicts()
     assert refusal.value.conflict == campus.query.sections[-1].request
 
 
-@pytest.mark.parametrize("at", [(), (Period(),), (Period(weeks=weeks_of(["30"])),)])
+@pytest.mark.parametrize("at", [(), (Period(),), (Period(weeks=parse_week_ranges(["30"])),)])
 def test_closure_for_an_empty_period_is_rejected(at):
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
@@ -272,7 +274,7 @@ def test_closure_for_an_empty_period_is_rejected(at):
 
 def test_invalid_date_range_suggests_the_likely_date():
     with pytest.raises(InvalidDates, match="2026-10-12 is a Monday, not a Friday; did you mean 2026-10-16"):
-        FALL.periods(october(12), october(12), hours_of(["FR 12:00-13:00"]))
+        FALL.periods(october(12), october(12), parse_meeting_times(["FR 12:00-13:00"]))
     with pytest.raises(InvalidDates, match="is before the start date") as error:
         FALL.periods(october(12), date(2025, 10, 23))
     assert error.value.suggestion == october(23)
@@ -323,7 +325,7 @@ def test_configured_dates_do_not_change_the_receipt_of_opening_a_term():
 
 
 def test_a_request_outside_the_term_is_refused():
-    requirements = Requirements(hours=hours_of(MO_WE), weeks=weeks_of(["17"]))
+    requirements = Requirements(hours=parse_meeting_times(MO_WE), weeks=parse_week_ranges(["17"]))
     assert Campus(40).reserve("late", 1, 0, fit=requirements).code == "BAD_FIELD"
 
 
@@ -346,7 +348,7 @@ def test_faculty_cannot_extend_its_use_of_another_facultys_restricted_room(at):
     campus.correct(changes=(Change(1, "Algebra", "A-1", ""),))
 
     def amend(*hours, **fields):
-        amendment = Amendment(1, "Algebra", hours=hours_of(hours))
+        amendment = Amendment(1, "Algebra", hours=parse_meeting_times(hours))
         return campus.correct(actor="faculty:1", amendments=(amendment,), **fields)
 
     assert amend("MO 08:00-10:00").changes == ()
@@ -363,7 +365,7 @@ def test_faculty_cannot_add_the_breaks_to_its_use_of_another_facultys_restricted
     campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
     campus.book("Algebra", *MO_WE)
     campus.correct(changes=(Change(1, "Algebra", "A-1", "B-1"),))
-    campus.correct(actor="faculty:1", amendments=(Amendment(1, "Algebra", weeks=weeks_of(["1-3"])),))
+    campus.correct(actor="faculty:1", amendments=(Amendment(1, "Algebra", weeks=parse_week_ranges(["1-3"])),))
     assert [placement.room for placement in campus.query.sections[0].placements] == ["A-1"]
 
 

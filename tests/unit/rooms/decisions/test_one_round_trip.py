@@ -10,7 +10,7 @@ from es.machine import ReadResult
 from projections.rooms.audit.checker import ObservedAllocation, check_rooms
 from projections.rooms.commands import Answer, Proposal, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, request
@@ -20,7 +20,7 @@ REQUIREMENTS = (
     None,
     Requirements(),
     Requirements(25),
-    Requirements(hours=hours_of(["MO 08:00-09:50"]), group="02"),
+    Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]), group="02"),
 )
 
 
@@ -76,5 +76,5 @@ def test_one_round_trip_retry_does_not_confirm_a_pending_proposal():
 
 def test_retry_with_a_different_accept_flag_is_not_a_conflict():
     reserve = request("t1", 2, 0)
-    assert reserve.asks_like(reserve._replace(accept=True))
+    assert reserve.is_same_request(reserve._replace(accept=True))
     assert len(reserve) == 12, "programs unpack the released fields"

@@ -14,7 +14,7 @@ from projections.rooms.audit.checker import ObservedAllocation, check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, Result, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room, default_catalog
 from projections.rooms.domain.limits import Quotas
-from projections.rooms.domain.name_matching import perhaps_renamed
+from projections.rooms.domain.name_matching import guess_renamed_rooms
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -80,7 +80,7 @@ def current_rooms(driver: Driver, transaction_id: str) -> Sequence[str]:
     """Return a transaction's current rooms, after checking that all read models agree."""
     history = RequestHistory.of(driver.batches)
     assert check_rooms(driver.batches) == []
-    [lifecycle] = RequestQuery(history).with_id(transaction_id)
+    [lifecycle] = RequestQuery(history).find_by_id(transaction_id)
     for room in lifecycle.rooms:
         assert RoomAssignment(TERM, lifecycle.number, mobile=False) in RoomStatusQuery(history).history(room)
     [allocation] = [record for record in AllocationHistory(history).all() if record.transaction_id == transaction_id]
@@ -155,8 +155,8 @@ def test_room_can_be_renamed_to_a_name_from_an_earlier_list(driver: Driver) -> N
     ],
 )
 def test_likely_rename_is_detected_only_if_it_is_unambiguous(rooms: tuple[str, ...], new_name: str | None) -> None:
-    old_catalog, new_catalog = Catalog.listed(NORTH), Catalog.listed(classrooms(*rooms))
-    assert perhaps_renamed(old_catalog, new_catalog, {}, ["101"]) == ({} if new_name is None else {"101": new_name})
+    old_catalog, new_catalog = Catalog.in_given_order(NORTH), Catalog.in_given_order(classrooms(*rooms))
+    assert guess_renamed_rooms(old_catalog, new_catalog, {}, ["101"]) == ({} if new_name is None else {"101": new_name})
 
 
 def test_room_list_replaces_sample_rooms_and_releases_their_allocations(driver: Driver) -> None:
@@ -188,7 +188,7 @@ def test_all_sample_rooms_can_be_released_at_once(driver: Driver) -> None:
     decision = driver.decide(OpenTerm("o1", "2026-1", NORTH, ANA))
     assert isinstance(decision, Accepted)
     assert len(driver.events("Released")) == 440 <= len(decision.events) <= DECISION_EVENTS_MAX
-    assert driver.batches[-1].last_seq == driver.machine.inventory.act(ANA, "o1").seq  # type: ignore[union-attr]
+    assert driver.batches[-1].last_seq == driver.machine.inventory.find_admin_outcome(ANA, "o1").seq  # type: ignore[union-attr]
 
 
 def test_replacing_sample_rooms_is_refused_if_the_releases_exceed_one_batch(driver: Driver) -> None:

@@ -152,7 +152,7 @@ def test_exports_and_pages_show_no_hash(office):
     office.add(ANA)
     office.add(grant("A101", kind=FEED, subject="room"))
     exporter = EventExporter()
-    exported = json.dumps([event for batch in office.batches for event in exporter.feed(batch)])
+    exported = json.dumps([event for batch in office.batches for event in exporter.export_batch(batch)])
     for text in (exported, repr(RequestHistory.of(office.batches).notes.values)):
         assert "Ana" in text and "A101" in text
         assert not any(hash_of(secret) in text for secret in ("Ana", "session", "A101"))

@@ -97,6 +97,6 @@ def test_defaulted_term_is_the_current_one_and_a_retry_keeps_its_first_term():
     assert office.book("before", default_term=True) == office.book("after", default_term=True) == "ACCEPTED"
     assert office.reserve("held", 1, 0, default_term=True).classrooms
     assert office.book("after") == "CONFLICT"
-    terms = [office.machine.inventory.term_numbered(entry.body[2]).name for entry in office.events("Reserved")]
+    terms = [office.machine.inventory.term_by_number(entry.body[2]).name for entry in office.events("Reserved")]
     assert terms == [TERM, TERM, "2026-1", TERM]
     office.verify()

@@ -8,7 +8,7 @@ from dataclasses import fields
 import pytest
 
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, default_catalog, parse_rooms
-from projections.rooms.policies.base import whole_then_mobile
+from projections.rooms.policies.base import choose_with_mobile_labs
 from tests.unit.rooms.histories import LABELLED
 
 
@@ -143,11 +143,11 @@ def test_2048_rooms_with_five_labels_fit_one_event() -> None:
 
 def test_updated_catalog_keeps_the_indexes_of_existing_rooms() -> None:
     remaining_rooms = [room for room in LABELLED.rooms if room.id in ("A2", "A3", "B2")]
-    relisted_catalog = LABELLED.relisted(Catalog.of([*remaining_rooms, Room("A0", "classroom", "A", 9)]))
+    relisted_catalog = LABELLED.with_room_list(Catalog.of([*remaining_rooms, Room("A0", "classroom", "A", 9)]))
     assert relisted_catalog.ids == (*LABELLED.ids, "A0")
     assert relisted_catalog.names(tuple(sorted(relisted_catalog.missing))) == ("A1", "B1", "A1+A2")
     assert (relisted_catalog.total, relisted_catalog.classrooms, relisted_catalog.labs) == (4, 0b1000110, 0b0010000)
-    assert [room.id for room in relisted_catalog.offered] == ["A2", "A3", "B2", "A0"]
+    assert [room.id for room in relisted_catalog.current_rooms] == ["A2", "A3", "B2", "A0"]
     decoded = Catalog.from_rows(relisted_catalog.rows)
     assert (decoded.missing, decoded.buildings, decoded.catalog_id) == (
         relisted_catalog.missing,
@@ -160,8 +160,8 @@ def test_policy_groups_a_room_added_by_a_later_import_with_its_building() -> Non
     first_catalog = Catalog.of(
         [Room("A1", "classroom", "A", 1), Room("B1", "classroom", "B", 1), Room("B2", "classroom", "B", 1)]
     )
-    relisted_catalog = first_catalog.relisted(Catalog.of([*first_catalog.rooms, Room("A2", "classroom", "A", 1)]))
+    relisted_catalog = first_catalog.with_room_list(Catalog.of([*first_catalog.rooms, Room("A2", "classroom", "A", 1)]))
     free = relisted_catalog.every ^ relisted_catalog.mask((0,))
-    selection = whole_then_mobile(relisted_catalog, free, 1, 0, partial=False)
+    selection = choose_with_mobile_labs(relisted_catalog, free, 1, 0, partial=False)
     assert selection is not None
     assert relisted_catalog.names(selection.classrooms) == ("A2",)

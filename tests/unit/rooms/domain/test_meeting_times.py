@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from ops.rooms.services.submit import lacks_hours
-from ops.text.refusals import in_words as refusal_in_words
-from ops.text.requests import in_words
-from ops.text.translations import texts_of
+from ops.text.refusals import translate_refusal as refusal_in_words
+from ops.text.requests import result_reason_in_words
+from ops.text.translations import get_translations
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, Room
@@ -17,22 +17,22 @@ from projections.rooms.domain.meeting_times import (
     HOURS_RULE,
     WEEKS_RULE,
     Hours,
-    do_meet,
     hour_texts,
-    hours_of,
+    hours_overlap,
+    parse_meeting_times,
+    parse_week_ranges,
     week_texts,
-    weeks_of,
 )
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.room_status import SHARED, RoomOccupant, RoomStatusQuery
 from projections.rooms.state.term import OccupancyCounts, Timetable
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.queries.test_room_status import history_of
 
-MONDAY, TUESDAY = hours_of(["MO 08:00-09:50"]), hours_of(["TU 10:00-12:00"])
-LATER = hours_of(["MO 09:50-11:00"])
+MONDAY, TUESDAY = parse_meeting_times(["MO 08:00-09:50"]), parse_meeting_times(["TU 10:00-12:00"])
+LATER = parse_meeting_times(["MO 09:50-11:00"])
 TERM, ANA = "2025-2", "operator:ana"
 
 
@@ -53,9 +53,9 @@ def rooms_of(driver: Driver, transaction_id: str) -> tuple[str, ...]:
 
 def test_hours_round_trip_through_text() -> None:
     texts = ["WE 07:05-24:00", "MO 00:00-00:05", "MO 08:00-09:50"]
-    hours = hours_of(texts)
+    hours = parse_meeting_times(texts)
     assert hour_texts(hours) == ["MO 00:00-00:05", "MO 08:00-09:50", "WE 07:05-24:00"]
-    assert hours_of(hour_texts(hours)) == hours
+    assert parse_meeting_times(hour_texts(hours)) == hours
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_hours_round_trip_through_text() -> None:
 )  # fmt: skip
 def test_invalid_hours_are_rejected(texts: list[str]) -> None:
     with pytest.raises(ValueError, match=HOURS_RULE):
-        hours_of(texts)
+        parse_meeting_times(texts)
 
 
 def test_reply_that_dropped_the_requested_hours_is_detected() -> None:
@@ -81,9 +81,9 @@ def test_reply_that_dropped_the_requested_hours_is_detected() -> None:
 
 
 def test_a_room_is_free_again_at_the_minute_at_which_a_meeting_ends() -> None:
-    assert not do_meet(MONDAY, LATER)
-    assert do_meet(MONDAY, hours_of(["MO 09:45-11:00"]))
-    assert do_meet(MONDAY, ())
+    assert not hours_overlap(MONDAY, LATER)
+    assert hours_overlap(MONDAY, parse_meeting_times(["MO 09:45-11:00"]))
+    assert hours_overlap(MONDAY, ())
 
 
 def test_a14_requests_for_different_hours_can_share_a_room(driver: Driver) -> None:
@@ -180,27 +180,27 @@ def test_all_week_denial_mentions_rooms_that_were_free_part_of_the_time(driver: 
     driver.reserve("t4", 1, 0, fit=Requirements(45, hours=MONDAY))
     history = history_of(driver)
     first, _, denied, served = history.decided
-    explanation = in_words(reason_of(history, denied), "en")
+    explanation = result_reason_in_words(build_explanation(history, denied), "en")
     assert "one room short. One more was free only part of the time." in explanation
     assert explanation.endswith(
         "This room was suitable but not free: "
         "A1, which Física 01 had on Monday 8:00–9:50, Física 02 on Tuesday 10:00–12:00."
     )
-    assert [reason_of(history, number).shared for number in (first, served)] == [0, 0]
+    assert [build_explanation(history, number).shared for number in (first, served)] == [0, 0]
 
 
 def test_denial_names_suitable_rooms_and_their_occupants_at_those_hours(driver: Driver) -> None:
-    long_hours = hours_of(["MO 09:00-11:00", "TU 09:00-10:00"])
+    long_hours = parse_meeting_times(["MO 09:00-11:00", "TU 09:00-10:00"])
     driver.allocate("t3", 1, 0, program_id=2, program="<Arte>", fit=Requirements(60, hours=long_hours))
     driver.reserve("t4", 1, 0, program_id=3, program="Medicina", fit=Requirements(45, hours=long_hours, group="07"))
     driver.do(Release("t1", 1, ANA, "canceled"))
     history = history_of(driver)
     first, _, third, denied = history.decided
-    reason = reason_of(history, denied)
+    reason = build_explanation(history, denied)
     assert (reason.taken_more, [(blocker.rooms, [by.request for by in blocker.by]) for blocker in reason.taken]) == (
         0, [(["A1"], [first]), (["A2"], [third])],
     )  # fmt: skip
-    assert in_words(reason, "en") == (
+    assert result_reason_in_words(reason, "en") == (
         "The request was for one classroom with 45 seats for section 07, "
         "every week on Monday 9:00–11:00, Tuesday 9:00–10:00. "
         "No suitable room was left: one room short. "
@@ -219,7 +219,7 @@ def test_a_denial_names_five_rooms_and_counts_the_others() -> None:
     driver.allocate("t2", 7, 0, program="Física")
     driver.reserve("t3", 1, 0, program="Física", fit=Requirements(30, hours=MONDAY))
     history = history_of(driver)
-    assert in_words(reason_of(history, history.decided[-1]), "en").endswith(
+    assert result_reason_in_words(build_explanation(history, history.decided[-1]), "en").endswith(
         "These rooms were suitable but not free: "
         "A1, which was closed; A2, A3, A4 and A5, which Física had all week; and 3 more."
     )
@@ -229,13 +229,15 @@ def test_room_status_shows_occupants_by_hour(driver: Driver) -> None:
     history = history_of(driver)
     query = RoomStatusQuery(history)
     first, second = history.decided
-    assert query.tenants(TERM) == {"A1": [RoomOccupant(MONDAY, first, False), RoomOccupant(TUESDAY, second, False)]}
+    assert query.occupants_by_room(TERM) == {
+        "A1": [RoomOccupant(MONDAY, first, False), RoomOccupant(TUESDAY, second, False)]
+    }
     assert [status.state for status in query.rooms(TERM)] == [SHARED, "free"]
     assert [status.request for status in query.rooms(TERM, hours=TUESDAY)] == [second, None]
     assert [status.state for status in query.rooms(TERM, hours=LATER)] == ["free", "free"]
 
 
-FIRST_HALF, SECOND_HALF = weeks_of(["1-7"]), weeks_of(["8-15"])
+FIRST_HALF, SECOND_HALF = parse_week_ranges(["1-7"]), parse_week_ranges(["8-15"])
 
 
 def in_weeks_only(weeks: int, hours: Hours = MONDAY, **fields: Any) -> Requirements:
@@ -243,8 +245,10 @@ def in_weeks_only(weeks: int, hours: Hours = MONDAY, **fields: Any) -> Requireme
 
 
 def test_weeks_are_formatted_as_merged_ranges() -> None:
-    assert week_texts(weeks_of(["9", "1-7", "8", "53"])) == ["1-9", "53"]
-    assert week_texts(weeks_of([str(week) for week in range(1, 21, 2)])) == [str(week) for week in range(1, 21, 2)]
+    assert week_texts(parse_week_ranges(["9", "1-7", "8", "53"])) == ["1-9", "53"]
+    assert week_texts(parse_week_ranges([str(week) for week in range(1, 21, 2)])) == [
+        str(week) for week in range(1, 21, 2)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -252,21 +256,21 @@ def test_weeks_are_formatted_as_merged_ranges() -> None:
 )
 def test_invalid_weeks_are_rejected(texts: list[str]) -> None:
     with pytest.raises(ValueError, match=WEEKS_RULE):
-        weeks_of(texts)
+        parse_week_ranges(texts)
 
 
 def test_a14_requests_for_different_weeks_can_share_a_room(driver: Driver) -> None:
     """Only room A2 has 60 seats, so both requests need it."""
     for number, weeks in enumerate((FIRST_HALF, SECOND_HALF)):
         assert driver.allocate(f"w{number}", 1, 0, fit=in_weeks_only(weeks)).classrooms == ("A2",)
-    denied = driver.reserve("w2", 1, 0, fit=in_weeks_only(weeks_of(["7", "20"])))
+    denied = driver.reserve("w2", 1, 0, fit=in_weeks_only(parse_week_ranges(["7", "20"])))
     assert denied.reason == "not enough rooms with 60 seats are free at MO 08:00-09:50 in weeks 7, 20"
     assert driver.reserve("w3", 1, 0, fit=in_weeks_only(0)).reason.endswith("are free at MO 08:00-09:50")
-    assert driver.allocate("w4", 1, 0, fit=in_weeks_only(weeks_of(["20"]))).classrooms == ("A2",)
+    assert driver.allocate("w4", 1, 0, fit=in_weeks_only(parse_week_ranges(["20"]))).classrooms == ("A2",)
     assert driver.allocate("w5", 1, 0, fit=in_weeks_only(0, TUESDAY)).classrooms == ("A2",)
-    assert driver.reserve("w6", 1, 0, fit=in_weeks_only(weeks_of(["30"]), TUESDAY)).code == "NOT_ENOUGH_ROOMS"
+    assert driver.reserve("w6", 1, 0, fit=in_weeks_only(parse_week_ranges(["30"]), TUESDAY)).code == "NOT_ENOUGH_ROOMS"
     driver.do(Release("w0", 1, ANA, "canceled"))
-    assert driver.allocate("w7", 1, 0, fit=in_weeks_only(weeks_of(["7"]))).classrooms == ("A2",)
+    assert driver.allocate("w7", 1, 0, fit=in_weeks_only(parse_week_ranges(["7"]))).classrooms == ("A2",)
     assert check_rooms(driver.batches) == []
 
 
@@ -280,14 +284,14 @@ def test_moved_allocation_keeps_its_weeks(driver: Driver) -> None:
     assert driver.reserve("w3", 1, 0, fit=in_weeks_only(SECOND_HALF)).classrooms == ("A3",)
     move_refusal = driver.do(move(("w2", "A3", None))._replace(transaction_id="c2")).reason
     assert move_refusal == "no other room with 60 seats is free at MO 08:00-09:50 in weeks 1-7 for Arte instead of A3"
-    assert refusal_in_words(move_refusal, texts_of("es")).endswith(": Lu 8:00–9:50 (semanas 1–7).")
+    assert refusal_in_words(move_refusal, get_translations("es")).endswith(": Lu 8:00–9:50 (semanas 1–7).")
     assert check_rooms(driver.batches) == []
 
 
 def test_audit_reports_a_room_that_is_double_booked_in_one_week(driver: Driver, monkeypatch: Any) -> None:
     driver.allocate("w0", 1, 0, fit=in_weeks_only(FIRST_HALF))
     monkeypatch.setattr(Timetable, "free_at", lambda self, _hours: self.rooms)
-    driver.allocate("w1", 1, 0, fit=in_weeks_only(weeks_of(["7-9"])))
+    driver.allocate("w1", 1, 0, fit=in_weeks_only(parse_week_ranges(["7-9"])))
     assert [violation.rule for violation in check_rooms(driver.batches)] == ["double-grant"]
 
 
@@ -299,6 +303,8 @@ def test_weeks_appear_in_events_replies_and_explanations(driver: Driver) -> None
     conflict = driver.reserve("w0", 1, 0, program="Física", fit=requirements._replace(weeks=SECOND_HALF))
     assert conflict.reason == "this id was already used with different values for weeks (semanas)"
     history = history_of(driver)
-    assert "in weeks 1–7 on Monday 8:00–9:50" in in_words(reason_of(history, history.decided[-1]), "en")
+    assert "in weeks 1–7 on Monday 8:00–9:50" in result_reason_in_words(
+        build_explanation(history, history.decided[-1]), "en"
+    )
     refusal = driver.reserve("w1", 1, 0, fit=Requirements(45, weeks=FIRST_HALF))
     assert refusal.reason == f"weeks (semanas) {WEEKS_RULE}"

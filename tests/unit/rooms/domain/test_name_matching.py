@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.domain.name_matching import are_alike, spelling, term_spelling
+from projections.rooms.domain.name_matching import are_alike, normalize_name, normalize_term_name
 
 
 @pytest.mark.parametrize(
@@ -38,6 +38,6 @@ def test_distinct_names_do_not_match(name: str, other_name: str) -> None:
 
 
 def test_trailing_roman_numerals_are_normalized_in_term_names() -> None:
-    assert term_spelling("2026-II") == term_spelling("2026 - 2") == "2026-2"
-    assert term_spelling("2026-III") == "2026-3"
-    assert term_spelling("Hawaii") == spelling("Hawaii")
+    assert normalize_term_name("2026-II") == normalize_term_name("2026 - 2") == "2026-2"
+    assert normalize_term_name("2026-III") == "2026-3"
+    assert normalize_term_name("Hawaii") == normalize_name("Hawaii")

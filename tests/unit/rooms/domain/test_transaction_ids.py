@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from projections.rooms.domain.transaction_ids import request_id_of, session_key, transaction_id_of
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of, transaction_lookup_key
 
 
 @given(st.uuids())
@@ -42,16 +42,16 @@ def test_non_canonical_uuid_is_stored_as_a_string(spelling: str) -> None:
 def test_keys_are_equal_only_for_equal_transactions(
     first: tuple[int, str | bytes], second: tuple[int, str | bytes]
 ) -> None:
-    assert (session_key(*first) == session_key(*second)) == (first == second)
+    assert (transaction_lookup_key(*first) == transaction_lookup_key(*second)) == (first == second)
 
 
 def test_16_character_string_does_not_collide_with_a_uuid() -> None:
     raw = b"sixteen bytes ok"
-    assert session_key(1, raw) != session_key(1, raw.decode())
+    assert transaction_lookup_key(1, raw) != transaction_lookup_key(1, raw.decode())
 
 
 def test_session_key_of_a_long_id_is_short_and_distinct() -> None:
     longest_ids = ["\U0001f3eb" * 199 + last for last in "ab"]
-    keys = {session_key(1, transaction_id) for transaction_id in longest_ids}
+    keys = {transaction_lookup_key(1, transaction_id) for transaction_id in longest_ids}
     assert len(keys) == 2
     assert max(map(len, keys)) <= 45

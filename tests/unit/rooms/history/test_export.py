@@ -8,7 +8,7 @@ import uuid
 import pytest
 
 from es.codec import GENESIS_HASH, LogEntry, encode_batch
-from ops.log.event_summaries import brief_row, row, with_calendars
+from ops.log.event_summaries import brief_event_row, event_row, export_events_with_calendars
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
@@ -33,7 +33,7 @@ def lines() -> list[dict[str, object]]:
     driver.do(Release(TRANSACTION, 3, "operator:registrar", "roof"))
     driver.do(CloseTerm("2025-2", "operator:registrar"))
     exporter = EventExporter()
-    return [json.loads(json.dumps(line)) for batch in driver.batches for line in exporter.feed(batch)]
+    return [json.loads(json.dumps(line)) for batch in driver.batches for line in exporter.export_batch(batch)]
 
 
 def body(lines: list[dict[str, object]], name: str) -> object:
@@ -89,14 +89,14 @@ def test_skipped_batch_fails_an_assertion() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 1, 0)
     with pytest.raises(AssertionError, match="expected seq 1"):
-        list(EventExporter().feed(driver.batches[1]))
+        list(EventExporter().export_batch(driver.batches[1]))
 
 
 def test_other_applications_events_are_exported_with_raw_bodies() -> None:
     batch = encode_batch(
         1, 1, GENESIS_HASH, 5, [LogEntry(0, "groups", "Joined", 1, "x", "", (1, b"\xff", ("a", None)))]
     )
-    [line] = EventExporter().feed(batch)
+    [line] = EventExporter().export_batch(batch)
     assert line["body"] == [1, "ff", ["a", None]]
 
 
@@ -106,17 +106,17 @@ def test_row_export_and_partial_export_match_the_full_export() -> None:
     for batch in batches[: len(batches) // 2]:
         late_exporter.skip(batch)
     for number, batch in enumerate(batches):
-        events = list(full_exporter.feed(batch))
+        events = list(full_exporter.export_batch(batch))
         expected = [(*list(event.values())[:-1], json.dumps(event["body"])) for event in events]
         assert list(row_exporter.rows(batch, json.dumps)) == expected
         if number >= len(batches) // 2:
-            assert list(late_exporter.feed(batch)) == events
+            assert list(late_exporter.export_batch(batch)) == events
 
 
 def test_dated_events_are_exported_and_summarized_with_only_the_fields_that_have_values() -> None:
     exporter = EventExporter()
     with open_stored_log("rooms-bookings") as log:
-        exported = [event for batch in log.batches() for event in with_calendars(exporter, batch)]
+        exported = [event for batch in log.batches() for event in export_events_with_calendars(exporter, batch)]
     first_release, *_, release = (event for event in exported if event["type"] == "Released")
     *_, cancellation, _, dismissal = (event for event in exported if event["type"] == "Corrected")
     series = next(event for event in exported if event["body"].get("group") == "series")
@@ -125,7 +125,7 @@ def test_dated_events_are_exported_and_summarized_with_only_the_fields_that_have
     assert (series["body"]["schedule"], series["body"]["details"]) == (["MO 08:00-10:00 2-8"], {"title": "Genética"})
     assert cancellation["body"]["amendments"][0]["cancelled"] == ("2029-02-12",)
     assert dismissal["body"]["dismissed"] == [{"transaction_id": "too large", "faculty_id": 1}]
-    assert row(release)["what"] == "tx released reason not in the list since 2029-01-24 by import"
-    assert "details title=Genética" in row(series)["what"]
-    assert "from 2029-01-10 until 2029-02-26" in brief_row(series, {"series": "series"}, {})["what"]
-    assert "dismissed tx too large" in row(dismissal)["what"]
+    assert event_row(release)["what"] == "tx released reason not in the list since 2029-01-24 by import"
+    assert "details title=Genética" in event_row(series)["what"]
+    assert "from 2029-01-10 until 2029-02-26" in brief_event_row(series, {"series": "series"}, {})["what"]
+    assert "dismissed tx too large" in event_row(dismissal)["what"]

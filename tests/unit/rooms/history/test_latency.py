@@ -15,7 +15,7 @@ from projections.rooms.history.latency import (
     LatencyReadModel,
     LatencySample,
     LatencySource,
-    key_of,
+    request_id_key,
 )
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import START, Driver
@@ -51,10 +51,10 @@ FINAL_REPLY = FinalReply(1, "Sistemas", T1, "2025-2", 7, 2, "lbb", "ACCEPTED", N
 def model_with(*sources: tuple[LatencySource, Iterable[LatencySample]]) -> LatencyReadModel:
     model = LatencyReadModel()
     for batch in history().batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     for source, timings in sources:
         for sample in timings:
-            model.take(source, sample)
+            model.add_sample(source, sample)
     return model
 
 
@@ -62,13 +62,13 @@ def test_a_program_keeps_its_registered_name() -> None:
     driver, model = history(), LatencyReadModel()
     driver.reserve("t3", 1, 0, program="Física")
     for batch in driver.batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     assert [row.program for row in model.requests.values()] == ["Sistemas"] * 3
 
 
 def test_timings_from_all_sources_are_merged_into_one_row_per_request() -> None:
     model = model_with((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
-    model.tell(FINAL_REPLY)
+    model.add_final_reply(FINAL_REPLY)
     first, second = model.requests.values()
     assert (first.transaction_id, first.term, first.classrooms, first.labs) == (T1, "2025-2", 7, 2)
     assert (first.server_sol_prop_us, first.server_ack_res_us, first.server_sol_res_us) == (300, 200, 900)
@@ -81,52 +81,54 @@ def test_timings_from_all_sources_are_merged_into_one_row_per_request() -> None:
 
 def test_rows_do_not_depend_on_the_order_of_sources() -> None:
     model = LatencyReadModel()
-    model.tell(FINAL_REPLY)
+    model.add_final_reply(FINAL_REPLY)
     for source, timings in ((F, FACULTY_TIMINGS), (A, SERVER_TIMINGS)):
         for sample in timings:
-            model.take(source, sample)
+            model.add_sample(source, sample)
     for batch in history().batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     expected_model = model_with((A, SERVER_TIMINGS), (F, FACULTY_TIMINGS))
-    expected_model.tell(FINAL_REPLY)
+    expected_model.add_final_reply(FINAL_REPLY)
     assert model.requests == expected_model.requests
 
 
 def test_status_that_the_program_received_overrides_the_logged_result() -> None:
     timeout_sample = timing(1, "program", 10_000_900, 10_000_000, "UNKNOWN")
     model = model_with((F, [timeout_sample]))
-    row = model.requests[1, key_of(request_id_of(T1))]
+    row = model.requests[1, request_id_key(request_id_of(T1))]
     assert (row.ended, row.told, row.is_satisfied) == ("ACCEPTED", "UNKNOWN", False)
-    model.take(F, timing(2, "program", 11_000_000, 20_000, "ACCEPTED"))
+    model.add_sample(F, timing(2, "program", 11_000_000, 20_000, "ACCEPTED"))
     assert row.is_satisfied, "the program retried"
     assert row.faculty_us == 10_000_000, "the first attempt is timed"
-    model.tell(FINAL_REPLY._replace(status="UNAVAILABLE", code="BUSY"))
+    model.add_final_reply(FINAL_REPLY._replace(status="UNAVAILABLE", code="BUSY"))
     assert (row.status, row.code, row.is_satisfied) == ("UNAVAILABLE", "BUSY", False), "the last reply counts"
 
 
 def test_refused_request_is_recorded_with_its_id_and_code() -> None:
     refusal_sample = timing(1, "program", 900, 400, "UNAVAILABLE", T2)._replace(code="LIMIT_REACHED")
     model = LatencyReadModel()
-    model.take(F, timing(1, "sol_res", 800, 300, transaction_id=T1))
-    model.take(F, refusal_sample._replace(number=2))
+    model.add_sample(F, timing(1, "sol_res", 800, 300, transaction_id=T1))
+    model.add_sample(F, refusal_sample._replace(number=2))
     first, second = model.requests.values()
     assert (first.transaction_id, first.status) == (T1, None)
     assert (second.transaction_id, second.status, second.code) == (T2, "UNAVAILABLE", "LIMIT_REACHED")
     for batch in history().batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     assert (second.ended, second.status, second.code) == ("DENIED", "UNAVAILABLE", "LIMIT_REACHED"), "the reply counts"
-    model.take(F, refusal_sample._replace(number=3, status="DENIED", code="NOT_ENOUGH_ROOMS"))
+    model.add_sample(F, refusal_sample._replace(number=3, status="DENIED", code="NOT_ENOUGH_ROOMS"))
     assert (second.status, second.code) == ("DENIED", "NOT_ENOUGH_ROOMS"), "the program retried"
-    assert second == LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain()))).requests[1, key_of(T2)]
+    assert (
+        second == LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain()))).requests[1, request_id_key(T2)]
+    )
 
 
 def test_server_total_time_is_reported_only_if_one_server_saw_both_legs() -> None:
     model = model_with((A, SERVER_TIMINGS[:1]), (B, [timing(1, "ack_res", 900_000, 200, "ACCEPTED")]))
-    row = model.requests[1, key_of(request_id_of(T1))]
+    row = model.requests[1, request_id_key(request_id_of(T1))]
     assert (row.server_ack_res_us, row.server_sol_res_us) == (200, None)
     denial = timing(3, "sol_res", 3_000, 400, "DENIED", T2)
-    model.take(A, denial)
-    assert model.requests[1, key_of(T2)].server_sol_res_us == 400
+    model.add_sample(A, denial)
+    assert model.requests[1, request_id_key(T2)].server_sol_res_us == 400
 
 
 def test_failover_is_recorded_with_its_phase_durations() -> None:
@@ -137,7 +139,7 @@ def test_failover_is_recorded_with_its_phase_durations() -> None:
     driver.reserve(str(uuid4()), 1, 0)
     model = LatencyReadModel()
     for batch in driver.batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     [recovery] = model.recoveries
     assert (recovery.detect_ms, recovery.promote_ms, recovery.primary) == (410, 25, "b")
     assert recovery.first_event_ms == 3.0
@@ -147,13 +149,13 @@ def test_model_resumes_from_its_saved_state() -> None:
     driver = history()
     model = LatencyReadModel()
     for batch in driver.batches[:-1]:
-        model.feed(batch)
+        model.apply_batch(batch)
     for sample in SERVER_TIMINGS[:1]:
-        model.take(A, sample)
+        model.add_sample(A, sample)
     restored_model = LatencyReadModel.from_plain(json.loads(json.dumps(model.to_plain())))
-    restored_model.feed(driver.batches[-1])
+    restored_model.apply_batch(driver.batches[-1])
     for sample in SERVER_TIMINGS:
-        restored_model.take(A, sample)
+        restored_model.add_sample(A, sample)
     uninterrupted_model = model_with((A, SERVER_TIMINGS))
     assert restored_model.requests == uninterrupted_model.requests
     assert restored_model.to_plain() == uninterrupted_model.to_plain()
@@ -162,15 +164,15 @@ def test_model_resumes_from_its_saved_state() -> None:
 def test_samples_that_were_already_read_are_skipped() -> None:
     model = model_with((A, SERVER_TIMINGS))
     state_before = model.to_plain()
-    model.take(A, timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
+    model.add_sample(A, timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
     assert model.to_plain() == state_before
-    model.take(A._replace(since_us=2), timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
+    model.add_sample(A._replace(since_us=2), timing(1, "sol_prop", 9_000, 900, transaction_id=str(uuid4())))
     assert len(model.requests) == 3, "a new file restarts the numbering"
 
 
 def test_oldest_request_is_evicted_and_counted_when_the_limit_is_reached() -> None:
     model = LatencyReadModel(requests_max=1)
     for batch in history().batches:
-        model.feed(batch)
+        model.apply_batch(batch)
     assert [row.transaction_id for row in model.requests.values()] == [T2]
     assert model.forgotten == 1

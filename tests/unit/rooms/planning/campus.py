@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room, default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
-MONDAY = hours_of(["MO 08:00-10:00"])
+MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 ROOMS = (
     Room("computers", CLASSROOM, "A", 30, ("pc",)), Room("plain", CLASSROOM, "A", 40, ()),
     Room("large", CLASSROOM, "A", 90, ()), Room("lab", LAB, "A", 30, ()),

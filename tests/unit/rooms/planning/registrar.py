@@ -9,20 +9,20 @@ from uuid import uuid4
 from es.replication.fold import Fold
 from nodes.imports.requests import read_requests
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.services.import_preview import unclear_names
+from ops.rooms.services.import_preview import unreadable_row_sections
 from ops.rooms.services.import_results import ImportReport
 from ops.rooms.services.import_undo import plan_undo
-from ops.rooms.services.term_for_import import import_history, retry_of_row, term_details
+from ops.rooms.services.term_for_import import inherit_denied_row_origin, read_import_history, term_details
 from ops.text.reasons import ROW_CHANGED, ROW_MISSING
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.dry_run import as_sent
+from projections.rooms.planning.dry_run import requirements_to_send
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ImportPreview
 from projections.rooms.queries.import_changes import import_changes
@@ -30,7 +30,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from tests.unit.rooms.planning.campus import TERM, campus
 
 HEADER = "Course,Section,Students,Hours,Needs\n"
-FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", texts_of("en")
+FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", get_translations("en")
 
 
 class Registrar:
@@ -63,11 +63,11 @@ class Registrar:
         self, rows, header=HEADER, *, cross_listed=False, apart=False, keeps_rooms=False, faculty_ids=None, **options
     ):
         imported = self.read(header + rows, apart=apart)
-        imported = imported.with_combined(imported.combinable) if cross_listed else imported
+        imported = imported.with_combined_sections(imported.combinable) if cross_listed else imported
         imported = imported.with_named_rooms() if keeps_rooms else imported
         machine = self.driver.machine.fresh()
         machine.restore(self.driver.machine.to_plain())
-        context = ListContext(import_history(self.history, TERM), unclear_names(imported), faculty_ids)
+        context = ListContext(read_import_history(self.history, TERM), unreadable_row_sections(imported), faculty_ids)
         dry_run = ImportPreview(machine, self.seq, self.driver.now_us, FACULTIES)
         preview = dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options), context=context)
         self.report = ImportReport(imported, preview, TEXTS)
@@ -98,21 +98,21 @@ class Registrar:
         plan = plan_undo(state, import_changes(self.history, self.import_id), dict.fromkeys(FACULTIES, OPERATOR))
         with self._attributed(Attribution(undone_import_id=self.import_id)):
             for step in plan.steps:
-                assert step.refused(self.driver.do(step.command)) == []
+                assert step.refused_changes(self.driver.do(step.command)) == []
         return plan.left_alone
 
     def place_by_hand(self, transaction_id, *, classrooms=1, since="", **values):
         """Request a denied row again with other values, as the form does. Return the result."""
         history = self.history
-        [row] = history.rows_with(transaction_id)
-        requirements = history.wish_of(row).fit._replace(origin=(), since=since, **values)
+        [row] = history.rows_with_id(transaction_id)
+        requirements = history.parameters_of(row).fit._replace(origin=(), since=since, **values)
         request = ProgramRequest(history.program_of(row), classrooms, 0, TERM, fit=requirements)
-        faculty_id = history.asker_of(row).faculty_id
-        requirements = retry_of_row(history, history.decided[row], faculty_id, request).fit
+        faculty_id = history.requester_of(row).faculty_id
+        requirements = inherit_denied_row_origin(history, history.decided[row], faculty_id, request).fit
         return self._reserve(f"by hand {self.seq}", (0, "", faculty_id, request.program, classrooms, 0), requirements)
 
     def _send_steps(self, preview, releases):
-        for transaction_id, faculty_id, *_, is_denied in preview.withdrawn:
+        for transaction_id, faculty_id, *_, is_denied in preview.withdrawn_bookings:
             if is_denied:
                 self.correct(ROW_MISSING, dismisses=((faculty_id, transaction_id),))
             else:
@@ -139,7 +139,7 @@ class Registrar:
 
     def request(self, row, since=""):
         request = row.request
-        return self._reserve(request.transaction_id, request, as_sent(request.fit, since), row.planned)
+        return self._reserve(request.transaction_id, request, requirements_to_send(request.fit, since), row.planned)
 
     def _reserve(self, transaction_id, request, requirements, planned=None):
         number = self.programs.setdefault(request[3], len(self.programs) + 1)
@@ -152,13 +152,16 @@ class Registrar:
     def send_as_released(self, rows, header=HEADER, *, cross_listed=False):
         """Send rows without their dates, details and origin, as earlier releases did."""
         imported = self.read(header + rows)
-        for request in (imported.with_combined(imported.combinable) if cross_listed else imported).requests:
+        for request in (imported.with_combined_sections(imported.combinable) if cross_listed else imported).requests:
             self._reserve(request.transaction_id, request, Requirements(*request.fit[:7]))
 
     def book(self, name, seats, *hours, labs=0, **fields):
         """Book a room by hand, and return the transaction id."""
         program, group = name.split()
-        transaction_id, requirements = str(uuid4()), Requirements(seats, hours=hours_of(hours), group=group, **fields)
+        transaction_id, requirements = (
+            str(uuid4()),
+            Requirements(seats, hours=parse_meeting_times(hours), group=group, **fields),
+        )
         self._reserve(transaction_id, (0, "", 1, program, 1 - labs, labs), requirements)
         return transaction_id
 
@@ -189,7 +192,7 @@ class Registrar:
 
     def rooms(self):
         return [
-            f"{' / '.join(section.names)} {section.fit.seats} {hours_in_short(section.fit.hours)[:5]} {placement.room}"
+            f"{' / '.join(section.names)} {section.fit.seats} {format_hours_compactly(section.fit.hours)[:5]} {placement.room}"
             for section in self.sections() for placement in section.placements
         ]  # fmt: skip
 

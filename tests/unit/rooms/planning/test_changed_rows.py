@@ -17,7 +17,7 @@ from projections.rooms.commands import (
     Amendment,
     Result,
 )
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
@@ -31,8 +31,8 @@ def test_an_enrollment_that_changes_and_changes_back_amends_one_request():
     for _ in range(2):
         registrar.send("Art,A,62,Mo 8-10,")
         assert (registrar.rooms(), registrar.count("Corrected")) == (["Art A 62 MO 08 large"], 1)
-    assert not registrar.preview("Art,A,62,Mo 8-10,", replaces=None).changed
-    assert registrar.preview("Art,A,30,Mo 8-10,", replaces=None).changed
+    assert not registrar.preview("Art,A,62,Mo 8-10,", replaces=None).changed_rows
+    assert registrar.preview("Art,A,30,Mo 8-10,", replaces=None).changed_rows
     registrar.send("Art,A,30,Mo 8-10,")
     assert (registrar.rooms(), registrar.count("Reserved")) == (["Art A 30 MO 08 large"], 1)
 
@@ -111,7 +111,7 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
     registrar = Registrar(has_dates=True)
     registrar.send("Art,A,80,Mo We 8-10,")
     preview = registrar.send("Art,A,80,2026-12-14,8:00,11:00\nLaw,A,80,2026-12-07,8:00,11:00", EXAMS)
-    assert ([row.has_room for row in preview.rows], preview.changed) == ([True, False], [])
+    assert ([row.has_room for row in preview.rows], preview.changed_rows) == ([True, False], [])
     registrar.send("Art,A,80,2026-12-15,8:00,11:00", EXAMS)
     classes, exam = registrar.sections()
     assert [occurrence.day for occurrence in exam.placements[0].when.occurrences()] == [date(2026, 12, 15)]
@@ -128,7 +128,7 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
 ])  # fmt: skip
 def test_exam_time_columns_are_used_only_when_importing_an_exam_list(text, hours, weeks):
     [request] = Registrar(has_dates=True).read(text).requests
-    assert (request.fit.hours, request.fit.weeks) == (hours_of(hours.split(",")), weeks)
+    assert (request.fit.hours, request.fit.weeks) == (parse_meeting_times(hours.split(",")), weeks)
 
 
 def test_dates_are_read_with_the_terms_calendar():
@@ -162,7 +162,7 @@ def test_cross_listed_sections_are_recognized(rows, combined):
     imported = Registrar().read(LISTED + rows)
     assert [(request.program, request.fit.also, request.fit.seats) for _, request in imported.combinable] == combined
     assert len(imported.requests) == len(rows.splitlines()), "combining is off unless requested"
-    combined_import = imported.with_combined(imported.combinable)
+    combined_import = imported.with_combined_sections(imported.combinable)
     assert sum(len(combined_import.source_rows[request.transaction_id]) for request in combined_import.requests) == len(
         imported.requests
     )
@@ -177,7 +177,7 @@ def test_combined_enrollment_capped_by_the_previous_room_is_explained():
 def test_combined_sections_stay_combined_and_are_requested_once():
     registrar, rows = Registrar(), "Art,A,{},Mo 8-10,,Law B\nLaw,B,20,Mo 8-10,,"
     registrar.send(rows.format(15), LISTED, cross_listed=True)
-    assert not registrar.send("\n".join(reversed(rows.format(15).splitlines())), LISTED).changed
+    assert not registrar.send("\n".join(reversed(rows.format(15).splitlines())), LISTED).changed_rows
     registrar.send(rows.format(18), LISTED)
     assert (registrar.rooms(), registrar.count("Reserved")) == (["Art A / Law B 38 MO 08 plain"], 1)
 
@@ -185,7 +185,7 @@ def test_combined_sections_stay_combined_and_are_requested_once():
 def test_combined_sections_without_a_room_stay_combined():
     registrar, rows = Registrar(), "Art,A,45,Mo 8-10,,Law B\nLaw,B,20,Mo 8-10,,"
     registrar.send("Bio,A,80,Mo 8-10,")
-    assert not registrar.send(rows, LISTED, cross_listed=True).assigned
+    assert not registrar.send(rows, LISTED, cross_listed=True).assigned_count
     assert [(request.program, request.fit.also) for request in registrar.read(LISTED + rows).requests] == [
         ("Art", ("Law B",))
     ]

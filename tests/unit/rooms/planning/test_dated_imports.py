@@ -9,7 +9,7 @@ import pytest
 
 from nodes.imports.requests import TermDetails, read_requests
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
-from projections.rooms.domain.meeting_times import hours_of, weeks_in, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
@@ -53,7 +53,7 @@ def test_rows_of_one_section_keep_their_different_end_dates(registrar):
     rows = "Art,A,60,Mo 8-10,2026-09-07,2026-09-28\nArt,A,60,We 8-10,2026-09-07,2026-09-23"
     registrar.send(rows, DATED)
     assert days(registrar, "Art") == ["09-07", "09-09", "09-14", "09-16", "09-21", "09-23", "09-28"]
-    assert not registrar.preview(rows, DATED, since="2026-09-15").changed
+    assert not registrar.preview(rows, DATED, since="2026-09-15").changed_rows
 
 
 def test_transaction_ids_are_those_of_earlier_releases():
@@ -76,7 +76,7 @@ def test_reimporting_a_list_once_rounded_to_whole_weeks_adds_a_note_and_no_event
     registrar.send_as_released(rows, DATED)
     events = registrar.driver.batches[-1].last_seq
     preview = registrar.send(rows, DATED, **options)
-    assert (preview.changed, registrar.driver.batches[-1].last_seq) == ([], events)
+    assert (preview.changed_rows, registrar.driver.batches[-1].last_seq) == ([], events)
     assert registrar.report.rows[0].notes[0].startswith("booked by whole weeks")
 
 
@@ -86,12 +86,12 @@ def test_replace_option_gives_exact_dates_to_a_course_rounded_to_whole_weeks(reg
     assert days(registrar, "Art") == ["11-30", "12-02", "12-07", "12-09", "12-14", "12-16"]
     registrar.send(rows, DATED)
     assert (days(registrar, "Art"), registrar.count("Reserved")) == (["12-02", "12-07", "12-09"], 1)
-    assert not registrar.preview(rows, DATED).changed
+    assert not registrar.preview(rows, DATED).changed_rows
 
 
 def test_end_date_change_within_the_same_week_amends_the_request(registrar):
     registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-16", DATED)
-    assert registrar.preview("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED, replaces=None).changed
+    assert registrar.preview("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED, replaces=None).changed_rows
     registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED)
     assert days(registrar, "Art") == ["09-07", "09-09", "09-14"]
 
@@ -112,7 +112,7 @@ def test_changed_row_leaves_past_meetings_alone(registrar):
     before = meetings(registrar, "Art")
     registrar.send("Art,A,60,Tu 8-10,", since=TODAY)
     assert meetings(registrar, "Art")[:9] == [*before[:8], ("10-27", "large")]
-    assert not registrar.preview("Art,A,60,Tu 8-10,", since="2026-11-04").changed
+    assert not registrar.preview("Art,A,60,Tu 8-10,", since="2026-11-04").changed_rows
 
 
 def test_replacement_of_a_part_term_course_does_not_rebook_past_meetings(registrar):
@@ -147,13 +147,13 @@ def test_planner_does_not_move_past_meetings_to_fit_a_row_with_explicit_weeks(re
     registrar.send("Art,A,30,Mo 8-10,")
     header = "Course,Section,Students,Hours,Weeks,Needs\n"
     preview = registrar.send("Code,A,30,Mo 8-10,1-10,pc", header, since=TODAY, move=True)
-    assert (preview.assigned, preview.moves) == (0, [])
+    assert (preview.assigned_count, preview.moves) == (0, [])
 
 
 def test_plan_avoids_the_rooms_of_an_overlapping_term(registrar):
     registrar.driver.do(OpenTerm(str(uuid4()), "short", ROOMS, OPERATOR))
     registrar.driver.do(SetTermDates(str(uuid4()), "short", OPERATOR, "2026-11-01", "2027-01-29"))
-    requirements = Requirements(35, hours=hours_of(["MO 08:00-10:00"]))
+    requirements = Requirements(35, hours=parse_meeting_times(["MO 08:00-10:00"]))
     registrar.driver.reserve("other", 1, 0, term="short", fit=requirements, program="Other", program_id=99)
     registrar.driver.accept("other")
     preview = registrar.send("Art,A,35,Mo 8-10,,\nMath,A,35,Mo 8-10,2026-09-07,2026-10-26", DATED)
@@ -164,8 +164,8 @@ def test_conflict_report_and_suggested_times_use_the_rows_exact_dates(registrar)
     rows = "Art,A,60,Mo We 8-10,2026-09-02,2026-09-16\nMath,A,60,Mo We 8-10,2026-09-16,2026-09-28"
     preview = registrar.preview(rows, DATED)
     [slot] = preview.plan.full_slots
-    assert (slot.hours[:2], weeks_in(slot.hours)) == (hours_of(["WE 08:00-10:00"]), weeks_of(["3"]))
-    suggestions = preview.unassigned[1].other_times
+    assert (slot.hours[:2], weeks_in(slot.hours)) == (parse_meeting_times(["WE 08:00-10:00"]), parse_week_ranges(["3"]))
+    suggestions = preview.unassigned_reasons[1].other_times
     assert suggestions
     for times, _ in suggestions:
         assert not requested_times(preview.calendar, times) - preview.calendar.days(

@@ -6,7 +6,7 @@ import pytest
 
 from ops.rooms.services.correction_effects import exact_amendment
 from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm, Release
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.domain.requirements import Requirements
@@ -59,7 +59,10 @@ def test_new_hours_do_not_extend_a_series_that_was_ended_by_hand(registrar):
     amendment = Amendment(1, registrar.report.rows[0].transaction_id, cancels=True)
     registrar.correct("ends early", amendments=(amendment,), first="2026-09-10")
     registrar.send("Art,A,35,Tu 8-10,")
-    assert [str(meeting.day) for meeting in registrar.sections()[0].when.occurrences()] == ["2026-09-01", "2026-09-08"]
+    assert [str(meeting.day) for meeting in registrar.sections()[0].meeting_times.occurrences()] == [
+        "2026-09-01",
+        "2026-09-08",
+    ]
 
 
 def test_conflicting_field_stays_while_the_others_are_applied(registrar):
@@ -106,7 +109,7 @@ def test_section_whose_meetings_were_all_cancelled_counts_as_released(registrar)
 
 def test_midterm_booked_by_hand_is_not_taken_for_the_final(registrar):
     registrar.send("Art,A,30,Mo 8-10,", WEEKS)
-    registrar.book("Art A", 30, "TH 14:00-16:00", weeks=weeks_of(["4"]))
+    registrar.book("Art A", 30, "TH 14:00-16:00", weeks=parse_week_ranges(["4"]))
     registrar.send("Art,A,30,Fr 9-12,15-15", WEEKS, adopts=True)
     assert [room[9:14] for room in registrar.rooms()] == ["MO 08", "TH 14", "FR 09"]
     assert registrar.kinds() == ["new"], "a list of exams says nothing about classes"
@@ -331,10 +334,12 @@ def test_released_matching_function_still_finds_changed_rows(registrar):
 
 def test_origin_survives_storage_and_one_of_another_program_is_ignored():
     dates = ("2026-10-14", 540, 660), ("2026-10-22", 840, 1440)
-    times = Requirements(hours=hours_of(["WE 09:00-11:00", "TH 14:00-24:00"]), weeks=weeks_of(["7-8"]), dates=dates)
+    times = Requirements(
+        hours=parse_meeting_times(["WE 09:00-11:00", "TH 14:00-24:00"]), weeks=parse_week_ranges(["7-8"]), dates=dates
+    )
     origin = Origin.of(times._replace(seats=9, needs=("pc",), details=(("title", "x"),)))
     origin = origin._replace(members=((1, 4), (2, 5)), list_name="a b", row_id="7", replaces=(3, 8))
-    assert origin.times.dates and Origin.from_stored(origin.stored()) == origin
+    assert origin.times.dates and Origin.from_stored(origin.to_stored()) == origin
     assert Origin.from_stored((("row", "7"),)) is None
     assert Origin.from_stored((("hours", "soon"), ("seats", "1"))) is None
 
@@ -353,7 +358,7 @@ def test_exam_that_an_earlier_release_booked_weekly_is_corrected_only_on_request
     assert registrar.preview(exam, WEEKS).rows[0].former == (), "a script's list never changes what may be a class"
     registrar.send(exam, WEEKS, adopts=True)
     [section] = registrar.sections()
-    assert [str(meeting.day) for meeting in section.when.occurrences()] == ["2026-12-14"]
+    assert [str(meeting.day) for meeting in section.meeting_times.occurrences()] == ["2026-12-14"]
 
 
 def test_section_keeps_its_room_if_the_rooms_for_its_change_are_taken_after_the_preview(registrar):
@@ -418,7 +423,7 @@ def test_short_course_can_change_its_length_and_an_exam_at_its_hours_is_new(regi
     for _ in range(2):
         registrar.send(f"Art,A,30,Mo 8-10,{new}", WEEKS, **ASKING)
     assert registrar.kinds() == ["unchanged"]
-    assert [len(section.when.occurrences()) for section in registrar.sections()] == meetings
+    assert [len(section.meeting_times.occurrences()) for section in registrar.sections()] == meetings
 
 
 def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_again(registrar):
@@ -428,7 +433,7 @@ def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_agai
     for kind in ("new", "unchanged"):
         registrar.send(both, WEEKS, since="2026-10-12")
         assert registrar.kinds() == [kind, "unchanged"]
-    assert str(registrar.sections()[-1].when.occurrences()[0].day) == "2026-10-12"
+    assert str(registrar.sections()[-1].meeting_times.occurrences()[0].day) == "2026-10-12"
 
 
 def test_rows_that_an_earlier_release_read_without_course_numbers_and_actual_enrollments_book_nothing(registrar):

@@ -5,11 +5,11 @@ from __future__ import annotations
 from uuid import NAMESPACE_OID, uuid5
 
 from nodes.imports.requests import RequestImport
-from nodes.rooms.wire import res_of
+from nodes.rooms.wire import result_message
 from ops.rooms.import_output import print_plan
 from ops.rooms.services.import_results import ImportReport
-from ops.rooms.services.preview_mismatches import PreviewMismatch, cause_of, options_for_rest
-from ops.text.translations import texts_of
+from ops.rooms.services.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
+from ops.text.translations import get_translations
 from projections.rooms.commands import CloseTerm, Correct, Release, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -30,7 +30,9 @@ def preview_of(driver, requests, earlier=None, **options):
 
 
 def print_plan_of(preview):
-    print_plan(ImportReport(RequestImport((), preview.wishes, (), ()), preview, texts_of("en")), preview)
+    print_plan(
+        ImportReport(RequestImport((), preview.imported_requests, (), ()), preview, get_translations("en")), preview
+    )
 
 
 def rooms_in(preview):
@@ -57,7 +59,7 @@ def test_sending_rows_in_the_previewed_order_gives_the_previewed_results():
     assert rooms_in(preview) == ["plain", "computers", "", "large"]
     assert (preview.first, preview.planned, preview.last) == ([], [0, 1, 3], [2])
     for index in (*preview.planned, *preview.last):
-        assert send(driver, preview.wishes[index], preview.rows[index].planned) == preview.rows[index].result
+        assert send(driver, preview.imported_requests[index], preview.rows[index].planned) == preview.rows[index].result
     second_preview = preview_of(driver, requests)
     assert (rooms_in(second_preview), second_preview.plan, all(row.is_known for row in second_preview.rows)) == (
         rooms_in(preview),
@@ -115,7 +117,7 @@ def test_assigned_count_excludes_released_rooms_and_refused_requests(capsys):
     driver, requests = campus(), [section(2, 20), section(3, 20)]
     send(driver, requests[0])
     driver.do(Release(requests[0].transaction_id, 1, "operator:ana", "canceled"))
-    assert preview_of(driver, requests).assigned == 1
+    assert preview_of(driver, requests).assigned_count == 1
     driver.do(CloseTerm(TERM, "operator:ana"))
     print_plan_of(preview_of(driver, requests))
     printed = capsys.readouterr().out
@@ -129,15 +131,17 @@ def test_log_explains_why_a_result_differs_from_the_preview():
         interfere(driver)
         result = send(driver, row.wish, row.planned if is_plan_sent else None)
         assert result.classrooms != row.result.classrooms
-        mismatch = PreviewMismatch(row.wish, row.result, res_of(result, None), row.planned)
-        return cause_of(RequestHistory.of(driver.batches), mismatch)
+        mismatch = PreviewMismatch(row.wish, row.result, result_message(result, None), row.planned)
+        return find_mismatch_cause(RequestHistory.of(driver.batches), mismatch)
 
     taken_cause = cause_after(lambda driver: send(driver, section(9, 35)))
     closed_cause = cause_after(lambda driver: driver.do(Correct("c", TERM, "operator:ana", "leak", closes=("plain",))))
     ignored_cause = cause_after(lambda _: None, is_plan_sent=False)
     assert (taken_cause, closed_cause) == (("taken", "plain", "Course 9"), ("closed", "plain", ""))
     assert ignored_cause == ("ignored", "plain", "")
-    assert [options_for_rest(ImportOptions(), [cause]).in_order for cause in (taken_cause, ignored_cause)] == [
+    assert [
+        options_for_remaining_rows(ImportOptions(), [cause]).in_order for cause in (taken_cause, ignored_cause)
+    ] == [
         False,
         True,
     ]

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.planner import Cause, FullSlot, Phase, Section, plan_rooms
@@ -20,11 +20,11 @@ def room(name, seats, *labels, kind=CLASSROOM):
 
 
 def section(seats, *times, course=1, is_lab=False, **fields):
-    return Section(1, course, Requirements(seats, hours=hours_of(times), **fields), is_lab)
+    return Section(1, course, Requirements(seats, hours=parse_meeting_times(times), **fields), is_lab)
 
 
 def plan_for(rooms, sections, existing=(), **options):
-    driver = Driver(RoomsMachine(Catalog.listed(rooms)))
+    driver = Driver(RoomsMachine(Catalog.in_given_order(rooms)))
     for number, existing_section in enumerate(existing):
         driver.allocate(
             f"old{number}",
@@ -55,10 +55,10 @@ def test_row_order_is_kept_unless_it_is_ignored():
 def test_contested_room_goes_to_the_earlier_row_or_the_larger_section(ignore_order, left_out):
     sections = [section(30, EARLY), section(10, EARLY, needs=("pc",)), section(20, EARLY, needs=("pc",))]
     plan = plan_for([room("A1", 30, "pc"), room("A2", 40)], sections, ignore_order=ignore_order)
-    assert plan.full_slots == [FullSlot(hours_of([EARLY]), ("A1",), [1, 2], 0, 10, ["pc"])]
+    assert plan.full_slots == [FullSlot(parse_meeting_times([EARLY]), ("A1",), [1, 2], 0, 10, ["pc"])]
     assert list(plan.unassigned) == [left_out]
     cause, other_times = plan.unassigned[left_out]
-    assert (cause, other_times[0]) == (Cause.FULL_SLOT, (hours_of(["TU 08:00-10:00"]), "A1"))
+    assert (cause, other_times[0]) == (Cause.FULL_SLOT, (parse_meeting_times(["TU 08:00-10:00"]), "A1"))
 
 
 def test_planner_ranks_by_preferences_then_same_building_then_fewest_empty_seats():
@@ -111,7 +111,7 @@ def test_all_sections_are_assigned_if_they_only_just_fit():
     rooms, sections = tight_list()
     reports = []
     plan = plan_for(rooms, sections, progress=lambda *report: reports.append(report))
-    assert plan.assigned_in_order < plan.assigned == len(sections)
+    assert plan.assigned_in_order < plan.assigned_count == len(sections)
     assert reports[-1] == (Phase.IMPROVE, len(sections))
     assert (plan, plan.timed_out) == (plan_for(rooms, sections), False)
 
@@ -121,4 +121,4 @@ def test_a_plan_that_runs_out_of_time_is_no_worse_than_row_order(ignore_order):
     rooms, sections = tight_list()
     plan = plan_for(rooms, sections, ignore_order=ignore_order, out_of_time=lambda: True)
     assert plan.timed_out
-    assert plan.assigned_in_order <= plan.assigned < plan.upper_bound == len(sections)
+    assert plan.assigned_in_order <= plan.assigned_count < plan.upper_bound == len(sections)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ops.rooms.services.bulk_submit import outcome_of
+from ops.rooms.services.bulk_submit import describe_result
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import Hours
@@ -22,7 +22,7 @@ def preview_rows_of(driver: Driver, *requests: ImportedRequest, **options: Any) 
     """Preview the requests on a copy of the driver's machine."""
     *_, machine = replays(driver.machine, driver.batches)
     preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, FACULTIES)
-    return list(preview.trials(requests, "2025-2", **options))
+    return list(preview.preview_rows(requests, "2025-2", **options))
 
 
 def send(driver: Driver, request: ImportedRequest) -> None:
@@ -74,7 +74,7 @@ def test_already_imported_row_shows_its_current_room_after_a_correction() -> Non
     [room] = driver.allocate(IDS[0], 1, 0, program="Sistemas").classrooms
     driver.do(Correct("c1", "2025-2", "operator:ana", "flood", changes=(Change(1, IDS[0], room, "B02-C03"),)))
     [preview_row] = preview_rows_of(driver, ImportedRequest(2, IDS[0], 1, "Sistemas", 1, 0))
-    assert (preview_row.is_known, outcome_of(preview_row.result)) == (True, "B02-C03")
+    assert (preview_row.is_known, describe_result(preview_row.result)) == (True, "B02-C03")
 
 
 def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> ImportedRequest:
@@ -96,7 +96,7 @@ def test_changed_row_adds_an_allocation_or_replaces_its_sections_old_one() -> No
     ]
     assert added_row.result.classrooms != (room,)
     [replaced_row] = preview_rows_of(driver, corrected, replaces=True)
-    assert (replaced_row.is_amended, outcome_of(replaced_row.result), replaced_row.request) == (True, room, first)
+    assert (replaced_row.is_amended, describe_result(replaced_row.result), replaced_row.request) == (True, room, first)
 
 
 def test_preview_recognizes_a_row_that_an_earlier_release_replaced() -> None:

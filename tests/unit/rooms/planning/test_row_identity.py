@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import WHOLE_TERM
 from projections.rooms.planning.list_comparison import Conflict
 from tests.unit.rooms.planning.registrar import Registrar
@@ -146,7 +146,7 @@ def test_course_can_shrink_to_a_few_weeks_and_grow_again(registrar, row, count):
     registrar.send("7,Art,A,20,Mo 8-10,1-12", IDS)
     for text, expected in ((row, count), ("7,Art,A,20,Mo 8-10,1-12", 12)):
         registrar.send(text, IDS, **ASKING)
-        assert [len(section.when.occurrences()) for section in registrar.sections()] == [expected]
+        assert [len(section.meeting_times.occurrences()) for section in registrar.sections()] == [expected]
 
 
 def test_exam_with_the_id_and_hours_of_its_class_is_new(registrar):
@@ -245,7 +245,7 @@ def test_sections_of_a_divided_class_each_keep_its_exceptions(registrar):
 
 
 @pytest.mark.parametrize(
-    "values", [{"seats": 30}, {"hours": hours_of(["FR 08:00-10:00"])}, {"seats": 30, "classrooms": 2}]
+    "values", [{"seats": 30}, {"hours": parse_meeting_times(["FR 08:00-10:00"])}, {"seats": 30, "classrooms": 2}]
 )
 def test_row_that_was_placed_by_hand_stays_in_its_list(registrar, values):
     rows = "Art,A,80,Mo 8-10,,1\nLaw,A,80,Mo 8-10,,1"
@@ -256,7 +256,7 @@ def test_row_that_was_placed_by_hand_stays_in_its_list(registrar, values):
     registrar.send(rows, LABS, again=True)
     assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"] * 2)
     assert "keeps a correction made by hand" in registrar.report.rows[1].notes[0]
-    second = registrar.place_by_hand(denial, seats=10, hours=hours_of(["TH 08:00-10:00"]))
+    second = registrar.place_by_hand(denial, seats=10, hours=parse_meeting_times(["TH 08:00-10:00"]))
     registrar.send("Art,A,80,Mo 8-10,,1", LABS, releases_missing=True)
     assert [section.transaction_id for section in registrar.sections()][1:] == [second.transaction_id]
 
@@ -278,7 +278,7 @@ def test_sections_that_fit_keep_their_rooms_and_the_others_are_listed(registrar)
     rows = "Art,A,41,Mo 8-10,plain\nLaw,A,80,Mo 8-10,large\nBio,A,20,Mo 8-10,large\nGeo,A,20,Mo 9-11,computers"
     registrar.send(rows, ROOMS, **KEEPING)
     assert [list(row.rooms) for row in registrar.report.rows] == [[], ["large"], ["plain"], ["computers"]]
-    assert [(row.name, row.room_problem) for row in registrar.report.displaced] == [
+    assert [(row.name, row.room_problem) for row in registrar.report.displaced_rows] == [
         ("Art A", "plain does not suit it"),
         ("Bio A", "large is taken at these times"),
     ]
@@ -310,7 +310,7 @@ def test_other_room_is_a_change_only_if_both_imports_keep_rooms(registrar):
     seq = registrar.seq
     registrar.send("Law,A,20,Tu 8-10,large", ROOMS, **KEEPING)
     registrar.send("Art,A,20,Mo 8-10,large", ROOMS)
-    assert (registrar.seq, registrar.report.offers_rooms) == (seq, True)
+    assert (registrar.seq, registrar.report.would_keeping_rooms_matter) == (seq, True)
     assert "now names large" in registrar.report.rows[0].notes[0]
 
 

@@ -25,7 +25,7 @@ def send():
         inventory, machine = driver.machine.inventory, driver.machine.fresh()
         machine.restore(driver.machine.to_plain())
         preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Artes"})
-        rows = preview.trials(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, TERM)
+        rows = preview.preview_rows(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, TERM)
         requests = [row.request for row in rows]
         for request in requests:
             program_id = programs.setdefault(request.program, len(programs) + 1)
@@ -33,7 +33,7 @@ def send():
                 Reserve(request.transaction_id, 1, "Artes", program_id, request.program, TERM, 1, 0, fit=request.fit)
             )
             driver.do(Answer(request.transaction_id, 1, accept=True))
-        return [request[:7] for request in requests], len(list(inventory.confirmed(inventory.terms[TERM])))
+        return [request[:7] for request in requests], len(list(inventory.confirmed_outcomes(inventory.terms[TERM])))
 
     return send
 

@@ -8,12 +8,12 @@ from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, Correct, OpenTerm, Proposal, Result, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import event_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from tests.unit.rooms.driver import Driver, replays
 from tests.unit.rooms.histories import LABELLED
 
@@ -50,7 +50,7 @@ def offered(
 
 
 @pytest.mark.parametrize(
-    "requirements", [None, Requirements(group="01"), Requirements(hours=hours_of(["MO 08:00-09:50"]))]
+    "requirements", [None, Requirements(group="01"), Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]))]
 )
 def test_restricted_room_is_offered_only_to_its_faculties(driver: Driver, requirements: Requirements | None) -> None:
     assert offered(driver, 1, 4, 1, requirements) == "A1 A2 A3 B1 B2"
@@ -82,7 +82,7 @@ def test_denial_names_the_owners_of_suitable_restricted_rooms(driver: Driver) ->
 def test_denial_explanation_counts_restricted_rooms(driver: Driver) -> None:
     offered(driver, 2, 3, 1)
     history = RequestHistory.of(driver.batches)
-    reason = reason_of(history, next(history.decided[row] for row in range(len(history.decided))))
+    reason = build_explanation(history, next(history.decided[row] for row in range(len(history.decided))))
     assert (reason.free_classrooms, reason.free_labs, reason.missing) == (3, 0, 1)
     assert (reason.kept, reason.kept_for) == (2, ("Artes",))
 
@@ -118,7 +118,7 @@ def test_checker_reports_a_restricted_room_given_to_another_faculty(driver: Driv
 
 
 def test_only_a_list_with_restricted_rooms_needs_catalog_event_version_3() -> None:
-    restricted_catalog, common_catalog = Catalog.listed(ROOMS), Catalog.listed(LABELLED.rooms)
+    restricted_catalog, common_catalog = Catalog.in_given_order(ROOMS), Catalog.in_given_order(LABELLED.rooms)
     adopted = [
         event_of(events.CatalogAdopted(catalog.catalog_id, *catalog.rows), ANA, "o1")
         for catalog in (restricted_catalog, common_catalog)
@@ -130,4 +130,4 @@ def test_only_a_list_with_restricted_rooms_needs_catalog_event_version_3() -> No
         restricted_catalog.catalog_id,
         restricted_catalog.kept_for,
     )
-    assert Catalog.listed([Room("A", "lab", "B", 1, kept_for=(LAW,))]).open_to(1) & 1 == 0
+    assert Catalog.in_given_order([Room("A", "lab", "B", 1, kept_for=(LAW,))]).rooms_open_to(1) & 1 == 0

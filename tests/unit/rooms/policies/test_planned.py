@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.rooms.wire.schema import ProgramRequest, fields_of, program_request, server_request
-from ops.text.requests import in_words
+from nodes.rooms.wire.schema import ProgramRequest, decode_program_fields, decode_server_request, fields_of
+from ops.text.requests import result_reason_in_words
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import POLICY_NAMES
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from tests.unit.rooms.driver import request
 from tests.unit.rooms.planning.campus import MONDAY, campus
 
@@ -19,7 +19,7 @@ REQUIREMENTS = Requirements(20, hours=MONDAY)
 
 def policy_of_last(driver):
     history = RequestHistory.of(driver.batches)
-    return POLICY_NAMES[history.wish_of(len(history.decided) - 1).policy]
+    return POLICY_NAMES[history.parameters_of(len(history.decided) - 1).policy]
 
 
 @pytest.mark.parametrize(
@@ -65,21 +65,21 @@ def test_a_retry_may_change_or_omit_the_planned_room():
     assert driver.reserve("t", 1, 0, fit=REQUIREMENTS, planned="plain") == proposal
     result = driver.accept("t")
     assert (result.status, driver.reserve("t", 1, 0, fit=REQUIREMENTS)) == (ACCEPTED, result)
-    assert request("t", 1, 0, planned="large").asks_like(request("t", 1, 0))
+    assert request("t", 1, 0, planned="large").is_same_request(request("t", 1, 0))
 
 
 def test_explanation_says_that_the_room_was_planned():
     driver = campus()
     driver.allocate("t", 0, 1, fit=REQUIREMENTS, planned="large")
     history = RequestHistory.of(driver.batches)
-    reason = reason_of(history, history.decided[0])
-    assert (reason.labs, reason.mobile, "chosen in advance" in in_words(reason, "en")) == (0, 1, True)
+    reason = build_explanation(history, history.decided[0])
+    assert (reason.labs, reason.mobile, "chosen in advance" in result_reason_in_words(reason, "en")) == (0, 1, True)
 
 
 def test_planned_room_round_trips_in_program_and_server_requests():
     for message, decode in (
-        (ProgramRequest("Física", 1, 0, planned="A-101"), program_request),
-        (request("t", 1, 0, planned="A-101"), server_request),
+        (ProgramRequest("Física", 1, 0, planned="A-101"), decode_program_fields),
+        (request("t", 1, 0, planned="A-101"), decode_server_request),
     ):
         assert fields_of(message)["prevista"] == "A-101"
         assert decode(fields_of(message)) == message

@@ -25,8 +25,8 @@ def allocation_history(driver: Driver) -> AllocationHistory:
 def exported(driver: Driver) -> AllocationsFromExport:
     exporter, allocations = EventExporter(), AllocationsFromExport()
     for batch in driver.batches:
-        for event in exporter.feed(batch):
-            allocations.take(event)
+        for event in exporter.export_batch(batch):
+            allocations.apply_event(event)
     return allocations
 
 
@@ -36,12 +36,14 @@ def test_allocation_history_agrees_with_the_state(steps: list[Any]) -> None:
     driver = play(steps)
     inventory, allocations = driver.machine.inventory, allocation_history(driver)
     assert list(allocations.all()) == list(exported(driver).all())
-    usage = allocations.use()
+    usage = allocations.term_summaries()
     closed_terms = {name for name, term in usage.items() if term.closed is not None}
     assert usage.keys() - closed_terms == set(inventory.terms)
     assert closed_terms == set(inventory.closed_terms)
     for name, term in inventory.terms.items():
-        confirmed_allocations = [allocation for allocation in allocations.of(name) if allocation.state == CONFIRMED]
+        confirmed_allocations = [
+            allocation for allocation in allocations.allocations_in(name) if allocation.state == CONFIRMED
+        ]
         rooms = [
             room
             for allocation in confirmed_allocations
@@ -50,7 +52,7 @@ def test_allocation_history_agrees_with_the_state(steps: list[Any]) -> None:
         catalog = term.catalog
         assert len(rooms) == len(set(rooms))
         assert set(rooms) == {room for position, room in enumerate(catalog.ids) if term.confirmed >> position & 1}
-        assert all(allocation.has(room) for allocation in confirmed_allocations for room in allocation.mobile)
+        assert all(allocation.has_room(room) for allocation in confirmed_allocations for room in allocation.mobile)
         assert usage[name].totals == (catalog.total - catalog.labs_total, catalog.labs_total)
         assert usage[name][3:6] == (len(confirmed_allocations), term.confirmed_classrooms, term.confirmed_labs)
 

@@ -14,7 +14,7 @@ from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, EXPIRED, 
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.allocations import Allocation
 from projections.rooms.queries.event_log import EventLogReader
-from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, reason_of
+from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, build_explanation
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from tests.unit.rooms.driver import Driver, fold, request
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, STEPS, play
@@ -36,7 +36,8 @@ def test_request_lifecycles_agree_with_the_log(steps: list[Any]) -> None:
         if entry.type in ("Reserved", "Denied")
     ]  # fmt: skip
     assert all(
-        requests.story(lifecycle.number) == lifecycle and lifecycle in requests.with_id(lifecycle.transaction_id)
+        requests.lifecycle_of(lifecycle.number) == lifecycle
+        and lifecycle in requests.find_by_id(lifecycle.transaction_id)
         for lifecycle in lifecycles
     )
     allocated = [
@@ -47,7 +48,7 @@ def test_request_lifecycles_agree_with_the_log(steps: list[Any]) -> None:
     assert sorted(map(_lifecycle_fields, allocated)) == sorted(
         map(_allocation_fields, allocation_history(driver).all())
     )
-    holds = {hold.seq: hold for hold in driver.machine.inventory.holds.due(1 << 60, ALL)}
+    holds = {hold.seq: hold for hold in driver.machine.inventory.holds.overdue_holds(1 << 60, ALL)}
     assert {lifecycle.number: lifecycle.deadline_us for lifecycle in lifecycles if lifecycle.result == HELD} == {
         seq: driver.machine.inventory.holds.deadline_us(hold) for seq, hold in holds.items()
     }
@@ -154,7 +155,7 @@ def test_requests_are_found_by_faculty_program_term_and_result(driver: Driver) -
     )
     newest = requests.search(limit=1)[0]
     assert matching_ids(before=newest.number) == "ba"
-    assert requests.story(newest.number + 1) is None
+    assert requests.lifecycle_of(newest.number + 1) is None
     driver.allocate("d", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis A"))
     driver.allocate("e", 1, 0, program="ESAC 157", fit=Requirements(group="Tennis B"))
     requests = RequestQuery(history_of(driver))
@@ -185,7 +186,7 @@ def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
     for batch in driver.batches:
         for entry in batch.entries:
             if entry.type in ("Reserved", "Denied"):
-                lifecycle = requests.story(batch.first_seq + entry.offset)
+                lifecycle = requests.lifecycle_of(batch.first_seq + entry.offset)
                 assert lifecycle is not None
                 codes.add(_check_reason(state, history, lifecycle, batch.ts_us))
             fold(state, batch._replace(first_seq=batch.first_seq + entry.offset, entries=(entry._replace(offset=0),)))
@@ -195,7 +196,7 @@ def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
 
 def _check_reason(state: RoomsMachine, history: RequestHistory, lifecycle: RequestLifecycle, now_us: int) -> str:
     """Check a request's explanation against the `state` before its decision, and return the reason code."""
-    reason, term = reason_of(history, lifecycle.number), state.inventory.terms[lifecycle.term]
+    reason, term = build_explanation(history, lifecycle.number), state.inventory.terms[lifecycle.term]
     command = request(
         lifecycle.transaction_id, lifecycle.asked_classrooms, lifecycle.asked_labs, program_id=lifecycle.program_id,
         term=lifecycle.term, partial=lifecycle.partial,
@@ -223,11 +224,11 @@ def test_explanation_lists_competing_requests_from_the_previous_minute(driver: D
     driver.reserve("asked", 1, 0)
     driver.reserve("later", 1, 0)
     requests = RequestQuery(history := history_of(driver))
-    [subject] = requests.with_id("asked")
-    competitors = [requests.story(number) for number in reason_of(history, subject.number).others]
+    [subject] = requests.find_by_id("asked")
+    competitors = [requests.lifecycle_of(number) for number in build_explanation(history, subject.number).others]
     assert [lifecycle and lifecycle.transaction_id for lifecycle in competitors] == ["waits", "just before"]
     with pytest.raises(KeyError):
-        reason_of(history, 1)
+        build_explanation(history, 1)
 
 
 def test_event_log_lists_and_filters_events(driver: Driver) -> None:
@@ -243,7 +244,7 @@ def test_event_log_lists_and_filters_events(driver: Driver) -> None:
     assert [(event.seq, event.ts_us, event.epoch, event.type, event.actor) for event in reversed(events)] == [
         (seq, batch.ts_us, batch.epoch, entry.type, entry.actor) for seq, (batch, entry) in enumerate(entries, 1)
     ]  # fmt: skip
-    [second] = RequestQuery(history).with_id("t2")
+    [second] = RequestQuery(history).find_by_id("t2")
     assert {event.request for event in log.events(faculty_ids=[2])} == {second.number}
     assert [event.type for event in log.events(faculty_ids=[2])] == ["Expired", "Reserved"]
     assert [event.body for event in log.events(types=["TermOpened"])] == [{"term": "2025-2"}]

@@ -20,10 +20,10 @@ def test_only_the_rooms_of_new_events_count_as_changed():
     proposal = driver.reserve("second", 1, 1, program_id=7, program="New")
     for batch in driver.batches[batch_count:]:
         history.apply(batch)
-    assert changes.since(seq, term) == {*proposal.classrooms, *proposal.labs}
-    assert changes.since(seq, term, among=["other", *proposal.labs]) == {*proposal.labs}
-    assert changes.since(history.seq, term) == changes.since(seq, "another term") == set()
-    assert changes.since(seq - 1, term) is None
+    assert changes.changed_since(seq, term) == {*proposal.classrooms, *proposal.labs}
+    assert changes.changed_since(seq, term, among=["other", *proposal.labs]) == {*proposal.labs}
+    assert changes.changed_since(history.seq, term) == changes.changed_since(seq, "another term") == set()
+    assert changes.changed_since(seq - 1, term) is None
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -1,6 +1,6 @@
 from datetime import datetime
 
-from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 from projections.rooms.queries.room_search import hours_between
 from tests.unit.rooms.decisions.test_dates import FALL, MO_WE, TWO_WEEKS, Campus, october
 
@@ -10,14 +10,19 @@ def between(start, end, calendar=FALL):
 
 
 def test_time_span_is_rounded_outwards_and_split_at_midnight():
-    sunday, monday = hours_of(["SU 23:30-24:00"]), hours_of(["MO 00:00-00:35"])
+    sunday, monday = parse_meeting_times(["SU 23:30-24:00"]), parse_meeting_times(["MO 00:00-00:35"])
     span = "2026-09-06 23:33", "2026-09-07 00:30:01"
-    assert between(*span) == [in_weeks(sunday, weeks_of(["1"])), in_weeks(monday, weeks_of(["2"]))]
+    assert between(*span) == [
+        restrict_to_weeks(sunday, parse_week_ranges(["1"])),
+        restrict_to_weeks(monday, parse_week_ranges(["2"])),
+    ]
     assert between(*span, None) == [sunday, monday]
 
 
 def test_days_outside_the_term_have_no_hours():
-    assert between("2026-12-18 23:00", "2026-12-19 01:00") == [in_weeks(hours_of(["FR 23:00-24:00"]), weeks_of(["16"]))]
+    assert between("2026-12-18 23:00", "2026-12-19 01:00") == [
+        restrict_to_weeks(parse_meeting_times(["FR 23:00-24:00"]), parse_week_ranges(["16"]))
+    ]
 
 
 def test_meetings_query_for_one_room_equals_filtering_all_meetings():

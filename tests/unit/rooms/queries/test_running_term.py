@@ -7,25 +7,25 @@ from datetime import date
 import pytest
 
 from ops.text.dates import meetings_in_words
-from ops.text.today import section_in_words
-from ops.text.translations import texts_of
+from ops.text.today import section_problem_in_words
+from ops.text.translations import get_translations
 from projections.rooms.commands import CorrectPlacements, PlacementChange, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.overview import overview_of, terms_on
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
-from projections.rooms.queries.timetable import week_of
+from projections.rooms.queries.timetable import weekly_timetable
 from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.state.term import Term
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
 from tests.unit.rooms.driver import Driver
 
 DAY = date.fromisoformat(TODAY)
-ENGLISH = texts_of("en")
+ENGLISH = get_translations("en")
 
 
 @pytest.fixture
@@ -39,7 +39,7 @@ def history_of(campus):
 
 def pending(campus, today=DAY, term=TERM):
     sections = overview_of(history_of(campus), term, today).pending.sections
-    return [(section.kind, section_in_words(section, ENGLISH)) for section in sections]
+    return [(section.kind, section_problem_in_words(section, ENGLISH)) for section in sections]
 
 
 def test_section_that_lost_one_of_two_rooms_on_every_date_is_pending(campus):
@@ -66,7 +66,7 @@ def test_unsatisfiable_row_is_pending_until_it_is_dismissed(campus):
 def test_double_booking_from_an_older_release_is_listed_as_pending_until_it_ends(campus, monkeypatch):
     campus.book("algebra", seats=60)
     campus.set_dates("summer", "2027-03-29", "2027-05-07")
-    monkeypatch.setattr(Term, "taken_by_neighbors", lambda *_: 0)  # older releases decided like this
+    monkeypatch.setattr(Term, "taken_by_other_terms", lambda *_: 0)  # older releases decided like this
     campus.book("botany", "summer", seats=60)
     [(kind, text)] = pending(campus, term="summer")
     assert kind == "room_in_other_term"
@@ -116,17 +116,17 @@ def test_utilization_includes_past_meetings_of_a_released_section(campus):
     campus.book("algebra", seats=10)
     campus.amend("algebra", {"first": "2027-03-08"}, seats=20)
     campus.do(Release("algebra", 1, OPERATOR, "canceled", **FROM_TODAY))
-    utilization = UtilizationQuery(history_of(campus), TERM).whole()
+    utilization = UtilizationQuery(history_of(campus), TERM).overall()
     # It met on three of the six Mondays: twice in a half-full room, and once in a full one.
     assert (utilization.used, utilization.filled) == (60, pytest.approx(2 / 3))
 
 
 def test_timetable_of_a_joined_room_includes_its_parts():
     rooms = [Room("A", "classroom", "X", 20), Room("B", "classroom", "X", 20)]
-    driver = Driver(RoomsMachine(Catalog.listed([*rooms, Room("A+B", "classroom", "X", 40, parts=("A", "B"))])))
-    for name, seats, hours in (("large", 40, MONDAY), ("small", 10, hours_of(["TU 08:00-10:00"]))):
+    driver = Driver(RoomsMachine(Catalog.in_given_order([*rooms, Room("A+B", "classroom", "X", 40, parts=("A", "B"))])))
+    for name, seats, hours in (("large", 40, MONDAY), ("small", 10, parse_meeting_times(["TU 08:00-10:00"]))):
         driver.reserve(name, 1, 0, term=TERM, fit=Requirements(seats, hours=hours, group=name), accept=True)
-    meetings = week_of(history_of(driver), TERM, room="A+B")
+    meetings = weekly_timetable(history_of(driver), TERM, room="A+B")
     assert [(meeting.group, meeting.room.id) for meeting in meetings] == [("large", "A+B"), ("small", "A")]
 
 
@@ -136,7 +136,7 @@ def test_timetable_of_a_joined_room_includes_its_parts():
     ({}, (on("2027-03-15"), {"cancels": True}), "Mon 8:00–10:00, except March 15", None),
     ({}, (on("2027-03-01"), {"cancels": True}), "Mon 8:00–10:00, except March 1", "Mon 8:00–10:00"),
     (
-        {}, (FROM_TODAY, {"hours": hours_of(["MO 09:00-11:00"])}),
+        {}, (FROM_TODAY, {"hours": parse_meeting_times(["MO 09:00-11:00"])}),
         "Mon 8:00–10:00, February 22 to March 8; Mon 9:00–11:00, March 15 to April 5", "Mon 9:00–11:00",
     ),
     (
@@ -149,5 +149,5 @@ def test_meetings_are_described_with_exact_dates(campus, fields, amendment, whol
     if amendment:
         campus.amend("algebra", amendment[0], **amendment[1])
     [section] = PlacementQuery(history_of(campus), TERM).sections
-    assert meetings_in_words(section.when, ENGLISH) == whole_term
-    assert meetings_in_words(section.from_day(DAY).when, ENGLISH) == (from_today or whole_term)
+    assert meetings_in_words(section.meeting_times, ENGLISH) == whole_term
+    assert meetings_in_words(section.from_day(DAY).meeting_times, ENGLISH) == (from_today or whole_term)

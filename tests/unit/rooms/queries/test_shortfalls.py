@@ -4,28 +4,30 @@ import pytest
 
 from projections.rooms.commands import Change, CloseTerm, Correct, Release, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of
 from tests.unit.rooms.domain.test_meeting_times import history_of
 from tests.unit.rooms.driver import Driver
 
 TERM, ANA = "2025-2", "operator:ana"
 ROOMS = [("A1", 40, ("pc",)), ("A2", 50, ("pc",)), ("A3", 60, ()), ("A4", 30, ("pc",))]
-REQUIREMENTS = Requirements(40, ("pc",), hours=hours_of(["MO 09:00-11:00"]), group="07")
+REQUIREMENTS = Requirements(40, ("pc",), hours=parse_meeting_times(["MO 09:00-11:00"]), group="07")
 DENIED = 4
 
 
 def denied_section():
-    driver = Driver(RoomsMachine(Catalog.listed(Room(name, "classroom", "A", *rest) for name, *rest in ROOMS)))
+    driver = Driver(RoomsMachine(Catalog.in_given_order(Room(name, "classroom", "A", *rest) for name, *rest in ROOMS)))
     driver.begin_epoch()
     for number, (name, seats, when) in enumerate(
         (("Art", 40, "MO 08:00-10:00"), ("Law", 40, "MO 10:00-12:00"), ("Math", 50, "MO 09:00-11:00"),
          ("Music", 40, "FR 09:00-11:00")), 1,
     ):  # fmt: skip
-        driver.allocate(name, 1, 0, program_id=number, program=name, fit=Requirements(seats, hours=hours_of([when])))
+        driver.allocate(
+            name, 1, 0, program_id=number, program=name, fit=Requirements(seats, hours=parse_meeting_times([when]))
+        )
     assert ask(driver, "denied", REQUIREMENTS).status == "DENIED"
     return driver
 
@@ -37,7 +39,7 @@ def ask(driver, transaction_id, requirements):
 def shortfall(driver):
     history = history_of(driver)
     number = history.decided[DENIED]
-    return shortfall_of(history, number, reason_of(history, number))
+    return shortfall_of(history, number, build_explanation(history, number))
 
 
 def test_blocked_rooms_are_sorted_by_conflicts_and_omit_unrelated_requests():

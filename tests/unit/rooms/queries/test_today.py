@@ -10,7 +10,7 @@ import pytest
 
 from projections.rooms.commands import Amendment, CloseTerm, Release, SetTermDates
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -28,12 +28,12 @@ def kinds(campus, today=FALL.first):
 
 
 def deny(campus, transaction_id, program, *hours, weeks=()):
-    requirements = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
+    requirements = Requirements(30, hours=parse_meeting_times(hours), weeks=parse_week_ranges(weeks))
     assert campus.reserve(transaction_id, 1, 0, fit=requirements, program=program, program_id=99).status == "DENIED"
 
 
 def grant(campus, transaction_id, program, *hours, weeks=()):
-    requirements = Requirements(30, hours=hours_of(hours), weeks=weeks_of(weeks))
+    requirements = Requirements(30, hours=parse_meeting_times(hours), weeks=parse_week_ranges(weeks))
     campus.allocate(transaction_id, 1, 0, fit=requirements, program=program, program_id=99)
 
 
@@ -43,19 +43,19 @@ def test_free_room_grid_equals_a_count_from_the_replies(seed):
     rooms = [Room(f"{building}-{number}", "classroom", building, 40) for building in "AB" for number in range(3)]
     rooms.append(Room("A-01", "classroom", "A", 80, parts=("A-0", "A-1")))
     campus, bookings = Campus(40), []
-    campus.machine = RoomsMachine(Catalog.listed(rooms), calendars={TERM: FALL})
+    campus.machine = RoomsMachine(Catalog.in_given_order(rooms), calendars={TERM: FALL})
     for number in range(80):
         weekday, start, week = rng.randrange(6), rng.randrange(7 * 60, 20 * 60, 15), rng.choice([0, 0, 1, 2])
         end = start + rng.choice([45, 60, 110])
         text = f"{DAYS[weekday]} {start // 60:02}:{start % 60:02}-{end // 60:02}:{end % 60:02}"
-        weeks = weeks_of([str(week)] if week else [])
-        requirements = Requirements(rng.choice([30, 30, 70]), hours=hours_of([text]), weeks=weeks)
+        weeks = parse_week_ranges([str(week)] if week else [])
+        requirements = Requirements(rng.choice([30, 30, 70]), hours=parse_meeting_times([text]), weeks=weeks)
         for room in campus.reserve(f"t{number}", 1, 0, fit=requirements).classrooms:
             if number % 5:  # the others stay held
                 campus.accept(f"t{number}")
             bookings.append(({"A-0", "A-1"} if room == "A-01" else {room}, weekday, start, end, week))
     sunday = date(2026, 9, 6)
-    campus.close("B-2", FALL.periods(sunday, sunday, hours_of(["SU 09:30-11:00"])))
+    campus.close("B-2", FALL.periods(sunday, sunday, parse_meeting_times(["SU 09:30-11:00"])))
     assert len(bookings) > 50
 
     history = campus.history
@@ -86,7 +86,7 @@ def test_free_room_grid_reflects_a_temporary_move():
 
 
 def test_room_in_a_term_without_dates_counts_as_free_only_if_free_every_week():
-    campus = Driver(RoomsMachine(Catalog.listed([Room("A-1", "classroom", "A", 40)])))
+    campus = Driver(RoomsMachine(Catalog.in_given_order([Room("A-1", "classroom", "A", 40)])))
     grant(campus, "talk", "Talk", "WE 08:00-09:00", weeks=["3"])
     free = overview_of(RequestHistory.of(campus.batches), TERM, october(14)).day.total.free
     assert [hour for hour in free if not free[hour]] == [8]

@@ -22,4 +22,4 @@ def test_removing_keys_leaves_the_others_in_order(lengths):
         for key in stored:
             term._add_allocation_key(key)
         term._remove_allocation_keys(removed)
-        assert list(term.each_taker()) == [key for key in stored if key not in removed]
+        assert list(term.allocation_keys()) == [key for key in stored if key not in removed]

@@ -12,7 +12,7 @@ from es.replication.fold import Fold
 from projections.rooms import events
 from projections.rooms.commands import Answer, Release, Reserve
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.state.holds import Holds
@@ -26,7 +26,9 @@ def commands(seed):
     random = Random(seed)
     for number in range(200):
         start = random.randrange(8, 12)
-        hours = hours_of([f"MO {start:02}:{random.choice(['00', '30'])}-{start + random.randint(1, 3):02}:00"])
+        hours = parse_meeting_times(
+            [f"MO {start:02}:{random.choice(['00', '30'])}-{start + random.randint(1, 3):02}:00"]
+        )
         requirements = random.choice([
             None, Requirements(hours=hours), Requirements(hours=hours, weeks=random.randint(1, 7)),
             Requirements(hours=hours, details=(("title", "Cálculo"),), origin=(("key", str(number)),)),
@@ -61,7 +63,7 @@ def test_primary_and_backup_match_a_machine_without_the_shortcut(seed):
 
 
 def test_request_accepted_in_advance_creates_no_hold(monkeypatch):
-    monkeypatch.delattr(Holds, "begin")
+    monkeypatch.delattr(Holds, "add_hold")
     primary, builder = decide_all(RoomsMachine, [Reserve("t", 1, "F", 1, "P", "T", 2, 1, accept=True)])
     primary.fresh().apply(builder.seal())
     assert primary.machines[NAME].inventory.terms["T"].confirmed.bit_count() == 3

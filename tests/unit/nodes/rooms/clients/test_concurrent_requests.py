@@ -12,9 +12,9 @@ from threading import Thread
 import pytest
 import zmq
 
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.rooms import wire
-from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend, run_crowd
+from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend, run_concurrently
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
@@ -32,7 +32,7 @@ def run_programs(
     """Return the outcomes of the programs of one scripted faculty, and that faculty."""
     context = sockets.context()
     router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    config = one_host(directory, cluster_id="c", faculties=1)
+    config = single_host_config(directory, cluster_id="c", faculties=1)
     timing = replace(config.timing, answer_ms=answer_ms, retry_ms=answer_ms // 2)
     faculty = replace(config.faculties[0], endpoint=sockets.bound_endpoint(router))
     scripted_faculty = _ScriptedFaculty(router, answer)
@@ -53,7 +53,7 @@ def _run(
     config: ClusterConfig, requests: list[RequestToSend], in_flight_max: int, context: Context
 ) -> list[FinalReply]:
     reported_replies: list[FinalReply] = []
-    replies = run_crowd(config, requests, in_flight_max, context, lambda _: OPEN, reported_replies.append)
+    replies = run_concurrently(config, requests, in_flight_max, context, lambda _: OPEN, reported_replies.append)
     assert reported_replies == replies
     return replies
 
@@ -124,7 +124,7 @@ def test_a_final_refusal_is_not_retried(tmp_path: Path, code: str) -> None:
 
 
 def test_a_request_lost_in_a_faculty_restart_is_resent(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=1)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=1)
     config = replace(config, timing=replace(config.timing, answer_ms=100, retry_ms=50))
     with sockets.context() as context, ThreadPoolExecutor() as pool:
         with sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) as router:

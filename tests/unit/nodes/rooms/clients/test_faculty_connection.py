@@ -18,7 +18,7 @@ REQUESTS = [ProgramRequest("Sistemas", 1, 0, None, f"t{number}") for number in r
 def faculty(tmp_path):
     """A real faculty that refuses every request at once, as it does during a shutdown."""
     harness = FacultyHarness(tmp_path)
-    harness.shell.refuse()
+    harness.shell.refuse_all_requests()
     yield harness
     harness.close()
 
@@ -51,7 +51,7 @@ def refuse_like_an_older_faculty(peer):
 
 
 def test_faculty_answers_arrays_with_arrays(faculty):
-    connection = FacultyConnection(connect(faculty, sockets.request_line))
+    connection = FacultyConnection(connect(faculty, sockets.pipelined_dealer))
     serve_until_readable(faculty, connection.socket)
     assert (connection.receive(), connection.uses_arrays) == ([], True)
     connection.send(REQUESTS)

@@ -10,7 +10,7 @@ import pytest
 import zmq
 
 from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import SIGNALS, interruptible, only_while_waiting
+from nodes.rooms.clients.interrupts import SIGNALS, defer_interrupts, interruptible
 from nodes.rooms.clients.operator_client import ask_servers
 from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
@@ -52,7 +52,7 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
     send_request: Callable[[Context], None], phase: str, signal_number: signal.Signals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps: list[str] = []
-    real_open, real_close = sockets.watched_req, zmq.Socket.close
+    real_open, real_close = sockets.monitored_req, zmq.Socket.close
 
     def interrupted_open(*args: Any) -> Any:
         signal.raise_signal(signal_number)
@@ -66,10 +66,10 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
         real_close(self, *args)
         steps.append("closed")
 
-    monkeypatch.setattr(sockets, "watched_req", interrupted_open)
+    monkeypatch.setattr(sockets, "monitored_req", interrupted_open)
     monkeypatch.setattr(zmq.Socket, "close", interrupted_close)
     context = sockets.context()
-    with pytest.raises(KeyboardInterrupt), only_while_waiting():
+    with pytest.raises(KeyboardInterrupt), defer_interrupts():
         send_request(context)
     context.term()
     assert steps == ["opened", "closed", "closed"]  # the socket and its monitor
@@ -77,7 +77,7 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
 
 def test_signal_mask_is_restored_after_the_block(signal_number: signal.Signals) -> None:
     old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
-    with only_while_waiting():
+    with defer_interrupts():
         assert signal_number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
         with pytest.raises(KeyboardInterrupt), interruptible():
             signal.raise_signal(signal_number)

@@ -11,7 +11,7 @@ from threading import Thread
 import pytest
 import zmq
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.rooms import wire
 from nodes.rooms.clients import ordered_requests
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, RequestToSend
@@ -20,7 +20,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 
 Answer = Callable[[str, int], Res | None]
@@ -77,7 +77,9 @@ def send_requests(
 ) -> tuple[Faculty, dict[str, str]]:
     """Send requests, stopping after the result of `last`. Returns the faculty and the status of each result."""
     faculty = Faculty(answer)
-    faculty_config = replace(one_host(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint)
+    faculty_config = replace(
+        single_host_config(directory, cluster_id="c", faculties=1).faculties[0], endpoint=faculty.endpoint
+    )
     to_send = [
         RequestToSend(faculty_config, ProgramRequest("Física", 1, 0, "t", f"{number}")) for number in range(requests)
     ]
@@ -137,12 +139,12 @@ def test_lost_requests_are_sent_again_in_their_order(tmp_path: Path, monkeypatch
 @pytest.mark.parametrize("second_id", [1, 2])
 def test_requests_with_the_same_transaction_id_each_get_a_result(tmp_path: Path, second_id: int) -> None:
     faculty = Faculty(denied)
-    config = one_host(tmp_path, cluster_id="c", faculties=3)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=3)
     rows = [(1, "same", "MO 08:00-10:00"), (second_id, "same", "TU 08:00-10:00"), (3, "last", "MO 08:00-10:00")]
     requests = [
         RequestToSend(
             replace(config.faculty(faculty_id), endpoint=faculty.endpoint),
-            ProgramRequest("Física", 1, 0, "t", transaction_id, fit=Requirements(hours=hours_of([hours]))),
+            ProgramRequest("Física", 1, 0, "t", transaction_id, fit=Requirements(hours=parse_meeting_times([hours]))),
         )
         for faculty_id, transaction_id, hours in rows
     ]

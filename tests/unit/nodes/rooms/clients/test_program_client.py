@@ -25,9 +25,9 @@ from nodes.rooms.clients.program_client import (
     ProgramReply,
     RequestRetryState,
     ask,
-    draw_request,
+    random_request,
 )
-from nodes.rooms.clients.request_attempt import attempt
+from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.permissions import PROGRAMS
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -66,7 +66,7 @@ def test_timeout_adapts_to_measured_latency_within_its_bounds() -> None:
         timeout.observe(10**6)
     assert timeout.us == 100_000
     timeout.observe(10)
-    timeout.missed()
+    timeout.record_timeout()
     assert timeout.us == 100_000
 
 
@@ -78,10 +78,10 @@ def test_invalid_timeout_bounds_are_refused(bounds: tuple[int, int]) -> None:
 
 def test_random_requests_cover_exactly_their_ranges() -> None:
     random = Random(1)
-    requests = [draw_request(random, "Sistemas", "2025-2") for _ in range(500)]
+    requests = [random_request(random, "Sistemas", "2025-2") for _ in range(500)]
     assert {request.classrooms for request in requests} == {7, 8, 9, 10}
     assert {request.labs for request in requests} == {2, 3, 4}
-    assert draw_request(Random(7), "a") == draw_request(Random(7), "a")
+    assert random_request(Random(7), "a") == random_request(Random(7), "a")
 
 
 def test_unanswered_request_returns_instructions_for_retrying(context: Context) -> None:
@@ -100,7 +100,7 @@ def test_unanswered_request_returns_instructions_for_retrying(context: Context) 
     assert isinstance(reply, NoAnswer)
     assert reply.attempts == ATTEMPTS_MAX
     assert timeout.us == 1_000_000
-    assert reply.transaction_id in reply.how_to_ask_again
+    assert reply.transaction_id in reply.retry_advice
     silent_router.close()
 
 
@@ -274,7 +274,7 @@ def test_frozen_or_wrong_faculty_is_not_reported_as_refusing_the_key(context: Co
     wrong_faculty = Faculty(tmp_path / "other", FACULTY, PROGRAM)
     with tcp.create_server(("127.0.0.1", 0)) as frozen_listener:
         for endpoint in (f"tcp://127.0.0.1:{frozen_listener.getsockname()[1]}", wrong_faculty.endpoint):
-            outcome = attempt(
+            outcome = send_once(
                 FACULTY,
                 endpoint,
                 b"x",
@@ -292,6 +292,6 @@ def test_unanswered_attempt_with_an_admitted_key_is_not_reported_as_refused(cont
     faculty = Faculty(tmp_path, FACULTY, PROGRAM)
     faculty._listener.send = lambda *frames: None  # type: ignore[method-assign]
     security = CurveSecurity(tmp_path, PROGRAM, ())
-    outcome = attempt(FACULTY, faculty.endpoint, b"x", read_clock().boot_us + 300_000, context, security)
+    outcome = send_once(FACULTY, faculty.endpoint, b"x", read_clock().boot_us + 300_000, context, security)
     faculty.close()
     assert (outcome.answer, outcome.was_let_in, outcome.is_refused) == (None, True, False)

@@ -10,22 +10,22 @@ import pytest
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.send_queue import LOOKAHEAD, SendQueue
 from nodes.rooms.wire.schema import ProgramRequest
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 
 EARLY, MIDDLE, LATE, TUESDAY = "MO 08:00-10:00", "MO 09:00-11:00", "MO 10:00-12:00", "TU 08:00-10:00"
 
 
 def request(faculty_id, *hours, **fields):
-    requirements = Requirements(hours=hours_of(hours))
+    requirements = Requirements(hours=parse_meeting_times(hours))
     fields = {"transaction_id": str(uuid4()), "fit": requirements} | fields
     return RequestToSend(SimpleNamespace(id=faculty_id), ProgramRequest("Physics", 1, 0, **fields))
 
 
 def rounds(requests, at_once_max=lambda _: 50, keeps_order=True):
     queue, positions_by_round = SendQueue(requests, at_once_max, lambda _: keeps_order), []
-    while positions := queue.take():
-        assert not queue.take()
+    while positions := queue.take_sendable():
+        assert not queue.take_sendable()
         positions_by_round.append(positions)
         for position in positions:
             queue.finish(position)

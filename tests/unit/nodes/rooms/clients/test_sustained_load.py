@@ -6,14 +6,14 @@ from dataclasses import replace
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.rooms import wire
 from nodes.rooms.clients.sustained_load import LoadRefused, SustainedLoad
 from nodes.rooms.wire.schema import Res
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
-from ops.lab.consistency_check import until
+from ops.lab.consistency_check import poll_until
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def routers():
 @pytest.mark.parametrize("code", ["FAILED", "LIMIT_REACHED"])
 @pytest.mark.parametrize("is_direct", [False, True], ids=["program", "direct client"])
 def test_a_final_refusal_stops_the_load(tmp_path, routers, code, is_direct):
-    config, endpoints = one_host(tmp_path, cluster_id="c", faculties=1), map(sockets.bound_endpoint, routers)
+    config, endpoints = single_host_config(tmp_path, cluster_id="c", faculties=1), map(sockets.bound_endpoint, routers)
     faculties = (replace(config.faculties[0], endpoint=next(endpoints)),)
     servers = tuple(replace(server, requests=next(endpoints), heartbeats=next(endpoints)) for server in config.servers)
     config, router = replace(config, security="none", servers=servers, faculties=faculties), routers[is_direct]
@@ -41,6 +41,6 @@ def test_a_final_refusal_stops_the_load(tmp_path, routers, code, is_direct):
         refusal = Res(request.transaction_id, "UNAVAILABLE", code, "the reason")
         router.send_multipart((route, b"", wire.encode(refusal, Encoding.MSGPACK)))
         with pytest.raises(LoadRefused, match=f"{code}: the reason"):
-            until(lambda: False, 30, [load])
+            poll_until(lambda: False, 30, [load])
     finally:
         load.close()

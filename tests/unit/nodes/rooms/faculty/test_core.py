@@ -19,7 +19,7 @@ from nodes.rooms.faculty.core import (
     WAITERS_MAX,
     FacultyCore,
     FacultySettings,
-    accept_whole,
+    accept_if_covered,
 )
 from nodes.rooms.faculty.effects import (
     AbandonTransaction,
@@ -53,7 +53,7 @@ class Faculty:
 
     def __init__(
         self, in_flight_max: int = 100, programs: ProgramRegistry | None = None, answer_ms: int = ANSWER_MS,
-        one_round_trip: bool = False, accepts=accept_whole,
+        one_round_trip: bool = False, accepts=accept_if_covered,
     ) -> None:  # fmt: skip
         settings = FacultySettings(
             3, "Ingeniería", "2025-2", ENDPOINTS, RETRY_MS * MS, answer_ms * MS, SILENCE_MS * MS, in_flight_max,
@@ -69,14 +69,14 @@ class Faculty:
         return ClockReading(self.ms * MS, 0)
 
     def follows(self) -> str | None:
-        return self.core.follows
+        return self.core.active_server
 
     def heartbeat(
         self, node: str = "a", epoch: int = 1, active: bool = True, waits_for: str | None = None
     ) -> list[Effect]:
         role = "primary" if active else "backup"
         heartbeat = ServerHeartbeat(node, role, epoch, 0, active, ENDPOINTS.get(node, ""), ("a", "b"), waits_for)
-        return self.core.on_beat(heartbeat, self.now)
+        return self.core.on_heartbeat(heartbeat, self.now)
 
     def ask(self, request: ProgramRequest = REQUEST, route: object = "r1") -> list[Effect]:
         return self.core.on_request(route, request, self.now)
@@ -130,7 +130,7 @@ def test_faculty_submits_a_request_acknowledges_the_proposal_and_returns_the_res
     ]
     assert faculty.core.in_flight == 0
     assert faculty.core.results["ACCEPTED"] == 1
-    assert not faculty.core.waits_for("t1")
+    assert not faculty.core.is_in_flight("t1")
 
 
 def test_one_round_trip_request_gets_its_result_even_after_a_failover() -> None:
@@ -188,7 +188,7 @@ def test_request_without_a_transaction_id_is_assigned_one(faculty: Faculty) -> N
 def test_a08_default_policy_accepts_only_complete_or_allowed_partial_proposals(
     partial: bool, proposal: Proposal, accepts: bool
 ) -> None:
-    assert accept_whole(RESERVE._replace(partial=partial), proposal) is accepts
+    assert accept_if_covered(RESERVE._replace(partial=partial), proposal) is accepts
 
 
 def test_a08_partial_proposal_is_rejected_unless_the_request_allows_it(faculty: Faculty) -> None:
@@ -682,7 +682,7 @@ def test_request_beyond_the_in_flight_limit_is_refused_as_busy() -> None:
     assert answers(faculty.ask(REQUEST._replace(transaction_id="t3"), "r3")) == [("r3", "UNAVAILABLE", "BUSY")]
     assert faculty.core.in_flight == 2
     assert faculty.ask(route="r4") == []
-    assert answers(faculty.core.on_excess("r5", REQUEST, faculty.now)) == [("r5", "UNAVAILABLE", "BUSY")]
+    assert answers(faculty.core.refuse_excess_request("r5", REQUEST, faculty.now)) == [("r5", "UNAVAILABLE", "BUSY")]
     assert faculty.core.refusals == {"BUSY": 2, "LIMIT_REACHED": 0}
 
 
@@ -700,7 +700,10 @@ def test_a_malformed_request_is_answered(faculty: Faculty) -> None:
 def test_a21_new_program_is_saved_before_its_request_is_submitted(faculty: Faculty) -> None:
     save, submit = faculty.ask(REQUEST._replace(program="Civil"))
     assert isinstance(save, SavePrograms)
-    assert json.loads(save.programs.unsaved() or "") == {"next_id": 3, "programs": {"Sistemas": 1, "Civil": 2}}
+    assert json.loads(save.programs.take_unsaved_text() or "") == {
+        "next_id": 3,
+        "programs": {"Sistemas": 1, "Civil": 2},
+    }
     assert submit == SubmitToServer("t1", "a", RESERVE._replace(program="Civil", program_id=2))
     assert only(faculty.ask(REQUEST._replace(program="Civil", transaction_id="t2")), SavePrograms) == []
 
@@ -712,7 +715,7 @@ def test_a21_new_program_is_refused_when_the_program_limit_is_reached(monkeypatc
     assert answers(faculty.ask()) == [("r1", "UNAVAILABLE", "LIMIT_REACHED")]
     assert only(faculty.ask(REQUEST._replace(program="p7")), SubmitToServer) != []
     assert faculty.core.refusals == {"BUSY": 0, "LIMIT_REACHED": 1}
-    assert faculty.core.bounds_used() == {"programs": 1.0, "in_flight": 0.01}
+    assert faculty.core.quota_usage() == {"programs": 1.0, "in_flight": 0.01}
 
 
 def test_next_deadline_is_the_earliest_of_the_retry_heartbeat_and_answer_timeouts(faculty: Faculty) -> None:

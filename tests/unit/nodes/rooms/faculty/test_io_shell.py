@@ -15,7 +15,7 @@ import pytest
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.config.cluster import PROFILES, ClusterConfig, one_host
+from nodes.config.cluster import PROFILES, ClusterConfig, single_host_config
 from nodes.process.loop import Loop, drain
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
 from nodes.rooms import principals, wire
@@ -27,7 +27,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import OPEN
-from nodes.transport.encoding import Encoding, join, parse
+from nodes.transport.encoding import Encoding, pack_payloads, parse
 from nodes.transport.sockets import Context
 from projections.rooms.commands import Answer, Proposal, Reserve
 
@@ -67,7 +67,7 @@ class ScriptedServer:
             decoded = wire.decode_requests(payload)
             answers = [self._answer(message) for message in decoded.messages]
             if not self.is_mute:
-                for frame in join(answers, decoded.encoding):
+                for frame in pack_payloads(answers, decoded.encoding):
                     self._send(peer, frame)
 
     def _send(self, peer: bytes, frame: bytes) -> None:
@@ -117,7 +117,7 @@ class FacultyHarness:
         self._programs = ThreadPoolExecutor(8)
 
     def _config(self, pattern: str, directory: Path, wrong_endpoints: dict[str, str]) -> ClusterConfig:
-        config = one_host(directory, cluster_id="c", faculties=1, pattern=pattern, timing=TIMING)
+        config = single_host_config(directory, cluster_id="c", faculties=1, pattern=pattern, timing=TIMING)
         a, b = config.servers
         return replace(
             config,
@@ -365,6 +365,6 @@ def test_server_is_no_longer_listed_as_unreached_once_it_responds(
 def test_a_busy_request_reply_faculty_retries_later_but_before_a_proposal_expires(
     tmp_path: Path, pattern: str, retry_ms: int, burst_retry_ms: int
 ) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=1, pattern=pattern)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=1, pattern=pattern)
     config = replace(config, timing=replace(config.timing, retry_ms=retry_ms, ack_timeout_ms=5_000))
     assert settings_of(config, config.faculties[0]).burst_retry_us == burst_retry_ms * 1_000

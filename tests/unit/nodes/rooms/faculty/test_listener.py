@@ -10,7 +10,7 @@ import pytest
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.keys.public_keys import remove_allowed
 from nodes.process.loop import Loop
 from nodes.rooms import principals, wire
@@ -23,7 +23,7 @@ from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Socket
-from ops.lab.scratch_directory import free_base_port
+from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.commands import Answer, Reserve
 
 FACULTY, PROGRAM = principals.faculty(1), principals.program(1, 1)
@@ -49,7 +49,7 @@ class FacultyHarness:
     """A faculty whose processing steps the test runs explicitly. Its event loop only reads requests into the queue."""
 
     def __init__(self, directory: Path) -> None:
-        config = one_host(directory, cluster_id="c", faculties=1, base_port=free_base_port())
+        config = single_host_config(directory, cluster_id="c", faculties=1, base_port=find_free_base_port())
         config = replace(config, faculties=(replace(config.faculties[0], programs={1: "Sistemas"}),))
         ensure_keys(config, (principals.server("a"), principals.server("b"), FACULTY, PROGRAM))
         self.keys = config.keys
@@ -85,7 +85,7 @@ class FacultyHarness:
         """Revoke the program's key, as the authenticator's periodic refresh would."""
         remove_allowed(self.keys, PROGRAM)
         self.security.allow_list.refresh()
-        self.shell._listener.end_revoked()
+        self.shell._listener.disconnect_revoked()
 
     def revoked_count(self) -> int:
         return self.authenticator.refusals.counts[PROGRAMS, rejection_log.REVOKED]

@@ -24,7 +24,7 @@ from nodes.rooms.faculty.program_queues import (
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from nodes.transport.encoding import Encoding, whole
+from nodes.transport.encoding import Encoding, pack_single_payload
 from nodes.transport.fair_queue import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555"}
@@ -39,7 +39,7 @@ class Programs:
         id_counter = count()
         settings = FacultySettings(3, "Ingeniería", "2026-1", ENDPOINTS, 10**6, 10**7, 10**6)
         self.core = FacultyCore(settings, ProgramRegistry({"Sistemas": 1}), lambda: f"drawn-{next(id_counter)}")
-        self.core.on_beat(ServerHeartbeat("a", "primary", 1, 0, True, ENDPOINTS["a"], ("a",)), NOW)
+        self.core.on_heartbeat(ServerHeartbeat("a", "primary", 1, 0, True, ENDPOINTS["a"], ("a",)), NOW)
         self.ignored = Counter({BACKLOG_FULL: 0, "not_encoded": 0})
         self.revoked: set[bytes] = set()
         self.backlogs: ProgramQueues[bytes] = ProgramQueues(
@@ -58,7 +58,7 @@ class Programs:
         self.apply_effects(self.backlogs.on_payload(sender.encode(), sender, None, payload, self.now))
 
     def turn(self) -> None:
-        self.apply_effects(self.backlogs.admit(self.now))
+        self.apply_effects(self.backlogs.forward_queued(self.now))
 
     def run_turns(self) -> None:
         """Run loop iterations until no more work is due."""
@@ -133,7 +133,7 @@ def test_queued_requests_are_admitted_while_no_server_is_followed(programs: Prog
     assert programs.core.in_flight == UNDER_WAY_MAX["async"]
     programs.now = ClockReading(10**6 + 1, 0)
     programs.apply_effects(programs.core.tick(programs.now))
-    assert programs.core.follows is None
+    assert programs.core.active_server is None
     programs.run_turns()
     assert programs.core.in_flight == UNDER_WAY_MAX["async"] * 2
 
@@ -183,7 +183,7 @@ def test_unexpected_exception_drops_one_request_and_frees_its_in_flight_slot(mon
 
 def array_of(*transaction_ids: str, encoding: Encoding = Encoding.MSGPACK) -> bytes:
     requests = [ProgramRequest("Sistemas", 1, 0, None, transaction_id) for transaction_id in transaction_ids]
-    return whole([wire.encode(request, encoding) for request in requests], encoding, lone_as_array=True)
+    return pack_single_payload([wire.encode(request, encoding) for request in requests], encoding, lone_as_array=True)
 
 
 @pytest.mark.parametrize("encoding", Encoding)

@@ -13,8 +13,8 @@ from structlog.testing import capture_logs
 from nodes.replication.datadir import initialise
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
-from ops.config.directory import prepare
-from ops.terminal.exit_codes import INTEGRITY, ending
+from ops.config.directory import prepare_cluster
+from ops.terminal.exit_codes import INTEGRITY, error_message_and_exit_code
 from projections.rooms.domain.limits import ID_MAX
 from tests.unit.ops.command import REPOSITORY
 
@@ -40,7 +40,7 @@ def test_faculty_that_lost_its_registry_does_not_reuse_ids(tmp_path: Path) -> No
     """The servers would keep showing a reused id under its first program's name."""
     registries = [program_registry.load(tmp_path) for _ in range(20)]
     for programs in registries:
-        programs.adopt({1: "Civil"})
+        programs.add_configured({1: "Civil"})
     assert all(programs.id_of("Civil") == 1 for programs in registries), "a configured program keeps its id"
     assigned_ids = [{programs.register(f"P{number}") for number in range(1_000)} for programs in registries[:3]]
     assert not set.intersection(*assigned_ids)
@@ -51,10 +51,10 @@ def test_faculty_that_lost_its_registry_does_not_reuse_ids(tmp_path: Path) -> No
 
 
 def test_registry_file_is_created_only_with_a_new_configuration(tmp_path: Path) -> None:
-    config = prepare(tmp_path, faculties=1, overrides={})
+    config = prepare_cluster(tmp_path, faculties=1, overrides={})
     file = config.faculty(1).data / FILE_NAME
     file.unlink()
-    prepare(tmp_path, overrides={})
+    prepare_cluster(tmp_path, overrides={})
     initialise(config)
     assert not file.exists(), "the lost file may already have assigned ids"
 
@@ -63,7 +63,7 @@ def test_registry_file_is_created_only_with_a_new_configuration(tmp_path: Path) 
 def test_configured_ids_are_skipped_without_moving_the_next_id(next_id: int) -> None:
     """A configured id may be from a lost registry, so the ids after it may already be in use."""
     programs = ProgramRegistry(next_id=next_id)
-    programs.adopt({1_000_000_009: "Civil", next_id: "Industrial"})
+    programs.add_configured({1_000_000_009: "Civil", next_id: "Industrial"})
     assert programs.register("Nueva") == next_id + 1
     reloaded = ProgramRegistry.from_json(programs.to_json())
     assert reloaded.register("Otra") == next_id + 2
@@ -71,13 +71,13 @@ def test_configured_ids_are_skipped_without_moving_the_next_id(next_id: int) -> 
 
 def test_programs_configured_by_code_get_unused_ids() -> None:
     programs = ProgramRegistry({"CIT2 Álgebra": 1}, next_id=2)
-    programs.adopt({"CIT1": "CIT1 Física", "CIT2": "CIT2 Álgebra", 2: "Derecho"})
+    programs.add_configured({"CIT1": "CIT1 Física", "CIT2": "CIT2 Álgebra", 2: "Derecho"})
     assert [programs.id_of(name) for name in ("CIT1 Física", "CIT2 Álgebra", "Derecho")] == [3, 1, 2]
 
 
 def test_configured_ids_are_used_unless_they_conflict_with_assigned_ones() -> None:
     programs = ProgramRegistry({"Sistemas": 1}, next_id=5)
-    programs.adopt({1: "Civil", 7: "Industrial", 9: "Sistemas"})
+    programs.add_configured({1: "Civil", 7: "Industrial", 9: "Sistemas"})
     assert programs.id_of("Sistemas") == 1
     assert programs.id_of("Industrial") == 7
     assert programs.id_of("Civil") == 5
@@ -85,7 +85,7 @@ def test_configured_ids_are_used_unless_they_conflict_with_assigned_ones() -> No
 
 
 def test_conflicting_configured_id_is_logged_as_a_warning(tmp_path: Path) -> None:
-    faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
+    faculty = prepare_cluster(tmp_path, faculties=1, overrides={}).faculty(1)
     program_registry.save(faculty.data, ProgramRegistry({"Sistemas": 1}, next_id=5).to_json())
     with capture_logs() as lines:
         io_shell._load_programs(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
@@ -109,7 +109,7 @@ def test_damaged_registry_is_an_integrity_error_that_names_the_file(tmp_path: Pa
     (tmp_path / FILE_NAME).write_bytes(content if isinstance(content, bytes) else content.encode())
     with pytest.raises(RegistryDamaged, match=FILE_NAME) as raised:
         program_registry.load(tmp_path)
-    assert ending(raised.value) == (str(raised.value), INTEGRITY)
+    assert error_message_and_exit_code(raised.value) == (str(raised.value), INTEGRITY)
 
 
 def test_full_disk_error_names_the_registry_file(tmp_path: Path) -> None:
@@ -140,11 +140,15 @@ def test_a_large_registry_is_appended_to_and_a_small_one_stays_plain_json(tmp_pa
 def test_the_stored_sample_of_format_2_opens_even_after_an_interrupted_write(
     tmp_path: Path, interrupted: bytes
 ) -> None:
-    faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
+    faculty = prepare_cluster(tmp_path, faculties=1, overrides={}).faculty(1)
     (faculty.data / FILE_NAME).write_bytes(gzip.decompress(FORMAT_2.read_bytes()) + interrupted)
     programs = io_shell._load_programs(replace(faculty, programs={}))
     assert len(json.loads((faculty.data / FILE_NAME).read_text())["programs"]) == 1_003, "merged at startup"
-    assert (programs.id_of("P7"), programs.id_of("Química"), programs.alike("fisica")) == (7, 1_003, "Física")
+    assert (programs.id_of("P7"), programs.id_of("Química"), programs.find_similar_name("fisica")) == (
+        7,
+        1_003,
+        "Física",
+    )
     assert programs.register("Biología") == 1_004
 
 

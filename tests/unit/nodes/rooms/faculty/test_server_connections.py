@@ -46,7 +46,7 @@ class FakePerRequestConnections(PerRequestConnections[int]):
         self.sent.append((connection, server, ids(payload)))
         return connection
 
-    def hang_up(self, connection: int) -> None:
+    def close_connection(self, connection: int) -> None:
         self.closed.append(connection)
 
 

@@ -14,7 +14,7 @@ from nodes.rooms.server.frontend_core import CommittedAlert, FrontendCore, Progr
 from nodes.rooms.server.metrics import ServerMetrics
 from nodes.rooms.server.worker_protocol import decode_job, encode_job
 from nodes.rooms.wire.schema import CloseRequest, ReleaseRequest, ServerRequest
-from nodes.transport.encoding import Encoding, whole
+from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import Answer, Reserve
 from tests.unit.nodes.simulated_server import SimulatedServers
 
@@ -140,4 +140,4 @@ class SimulatedFrontend:
 
 
 def msgpack(*messages: ServerRequest) -> bytes:
-    return whole([wire.encode(message, Encoding.MSGPACK) for message in messages], Encoding.MSGPACK)
+    return pack_single_payload([wire.encode(message, Encoding.MSGPACK) for message in messages], Encoding.MSGPACK)

@@ -66,7 +66,7 @@ class Pool:
         child = subprocess.Popen(["true"], pass_fds=[write_end])
         os.close(write_end)
         busy.pid = child.pid
-        self.loop.register(exit_pipe, partial(self.broker._on_death, WorkerSlot(0, child, exit_pipe)))
+        self.loop.register(exit_pipe, partial(self.broker._on_worker_exit, WorkerSlot(0, child, exit_pipe)))
         deaths_before = self.broker.ignored["worker died"]
         while self.broker.ignored["worker died"] == deaths_before:
             self.loop.turn(self)
@@ -126,7 +126,7 @@ def test_a_worker_reaches_its_broker_in_a_directory_with_a_long_path(tmp_path: P
     directory = tmp_path / ("d" * IPC_PATH_MAX)
     directory.mkdir()
     pool = Pool(directory, 0)
-    pool.broker._pool.append(WorkerSlot(0))  # a real process
+    pool.broker._worker_slots.append(WorkerSlot(0))  # a real process
     try:
         pool.broker.tick(pool.loop.clock())
         pool.submit(b"{}")
@@ -150,7 +150,7 @@ def test_single_worker_runs_small_jobs_and_then_large_ones(tmp_path: Path) -> No
 
 def test_workers_on_demand_start_with_the_first_job(tmp_path: Path) -> None:
     pool = Pool(tmp_path, 0, on_demand=True)
-    pool.broker._pool.append(WorkerSlot(0))  # a real process
+    pool.broker._worker_slots.append(WorkerSlot(0))  # a real process
     try:
         pool.broker.tick(pool.loop.clock())
         assert pool.broker.pids == []

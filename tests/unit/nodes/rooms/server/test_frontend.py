@@ -114,7 +114,7 @@ class FrontendHarness:
         """Revoke a key, as the authenticator's periodic refresh would."""
         remove_allowed(self.keys, principal)
         self.security.allow_list.refresh()
-        self.frontend.door.end_revoked()
+        self.frontend.door.disconnect_revoked()
 
     def revoked_count(self) -> int:
         return self.authenticator.refusals.counts[authorization.REQUESTS, rejection_log.REVOKED]

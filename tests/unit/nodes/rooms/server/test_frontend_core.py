@@ -278,11 +278,11 @@ def test_expiry_result_is_counted_once_despite_late_acks(pattern: str) -> None:
         frontend.run_workers()
     frontend.servers.cluster.run_for(2 * HOLD_MS * 1_000)
     frontend.deliver_effects()
-    assert frontend.metrics._results["CANCELED", pattern, 3] == frontend.metrics.holds_expired == 2
+    assert frontend.metrics._result_counts["CANCELED", pattern, 3] == frontend.metrics.holds_expired == 2
     for route in (b"r", b"r", b"new"):  # the new route has no known faculty yet
         frontend.send(msgpack(ACK), pattern=pattern, route=route)
         frontend.run_workers()
-    assert sum(frontend.metrics._results.values()) == 2, "late ACKs must not be counted again"
+    assert sum(frontend.metrics._result_counts.values()) == 2, "late ACKs must not be counted again"
     assert frontend.metrics.duplicates == 3
 
 
@@ -290,7 +290,7 @@ def test_backup_counts_no_results(frontend: SimulatedFrontend) -> None:
     backup, batches = backup_and_expiry_batches(frontend)
     backup.core.on_committed(batches)
     assert backup.metrics.holds_expired == 1
-    assert sum(backup.metrics._results.values()) == 0
+    assert sum(backup.metrics._result_counts.values()) == 0
 
 
 def test_alerts_are_reported_after_they_commit(frontend: SimulatedFrontend) -> None:

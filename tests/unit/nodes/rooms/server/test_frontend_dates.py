@@ -9,7 +9,7 @@ from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ReleaseRequest, TermChangeReply
 from projections.rooms import machine
 from projections.rooms.commands import Amendment, Days
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.undo import inverse_of, last_correction
@@ -17,7 +17,7 @@ from tests.unit.nodes.rooms.server.simulated_frontend import ACK, SOL, Simulated
 
 OPERATOR, FACULTY = principal("operator:ana"), faculty(SOL.faculty_id)
 TODAY, NEXT_MONDAY = "2027-03-10", "2027-03-15"
-SERIES = Requirements(seats=10, hours=hours_of(["MO 08:00-10:00"]), details=(("title", "Optics"),))
+SERIES = Requirements(seats=10, hours=parse_meeting_times(["MO 08:00-10:00"]), details=(("title", "Optics"),))
 CORRECTION = PlacementsRequest("c1", SOL.term, "test")
 
 
@@ -34,7 +34,7 @@ class Server:
         while self.frontend.jobs:
             self.frontend.run_workers()
         [(_, payload)] = self.frontend.core.outbox.flush()
-        [reply] = wire.decode_closing(payload).messages
+        [reply] = wire.decode_any_reply(payload).messages
         return reply
 
     def book(self, requirements):
@@ -71,7 +71,7 @@ def test_start_date_before_the_term_is_not_reported_as_an_ignored_field(server):
 def test_dated_request_can_be_retried_with_original_or_resolved_requirements(server):
     requirements = Requirements(dates=(("2027-03-17", 540, 600), ("2027-03-25", 540, 600)))
     result = server.book(requirements)
-    assert (result.status, result.fit.hours) == ("ACCEPTED", hours_of(["WE 09:00-10:00", "TH 09:00-10:00"]))
+    assert (result.status, result.fit.hours) == ("ACCEPTED", parse_meeting_times(["WE 09:00-10:00", "TH 09:00-10:00"]))
     assert server.book(requirements) == server.book(result.fit) == result
 
 
@@ -79,7 +79,7 @@ def test_release_keeps_past_meetings_and_its_reply_includes_the_effective_date(s
     server.book(SERIES)
     assert server.ask(ReleaseRequest("t1", SOL.faculty_id, "", since=TODAY)).days == Days(TODAY)
     history = server.history()
-    assert history.past_placements(next(history.rows_with("t1")), history.seq)
+    assert history.past_placements(next(history.rows_with_id("t1")), history.seq)
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,14 @@ def test_release_keeps_past_meetings_and_its_reply_includes_the_effective_date(s
         ({"cancels": True}, NEXT_MONDAY),
         ({"cancels": True}, ""),
         ({"dates": (("2027-03-16", 600, 720),)}, NEXT_MONDAY),
-        ({"seats": 20, "hours": hours_of(["TU 08:00-10:00"]), "details": (("note", "moved"), ("title", ""))}, ""),
+        (
+            {
+                "seats": 20,
+                "hours": parse_meeting_times(["TU 08:00-10:00"]),
+                "details": (("note", "moved"), ("title", "")),
+            },
+            "",
+        ),
     ],
 )
 def test_amendment_and_its_undo_work_over_the_wire(server, values, last):

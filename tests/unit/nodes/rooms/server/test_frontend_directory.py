@@ -16,7 +16,7 @@ from nodes.rooms.wire.schema import (
     PlacementsRequest,
     ReinstateRequest,
     ReleaseRequest,
-    wire_map,
+    to_wire_map,
 )
 from projections.rooms.commands import Amendment, Answer, Change
 from projections.rooms.directory.events import DirectoryActivated, GrantCreated, ImportStarted
@@ -37,7 +37,7 @@ def ask(frontend, sender, message, pattern="async"):
     while frontend.jobs:
         frontend.run_workers()
     [(_, payload)] = frontend.core.outbox.flush()
-    [reply] = wire.decode_closing(payload).messages
+    [reply] = wire.decode_any_reply(payload).messages
     return getattr(reply, "code", None) or getattr(reply, "status", "ACCEPTED")
 
 
@@ -136,7 +136,7 @@ def test_coordinator_cannot_change_another_facultys_booking_by_any_message(front
     ],
 )
 def test_malformed_grant_is_refused(fields, reason):
-    message = wire_map(DirectoryRequest("d", GrantCreated(COORDINATOR)))
+    message = to_wire_map(DirectoryRequest("d", GrantCreated(COORDINATOR)))
     message["cambio"]["concesion"] |= fields
     [invalid] = wire.decode_requests(json.dumps(message).encode()).messages
     assert reason in invalid.as_res().reason

@@ -37,7 +37,7 @@ def test_unexpected_exception_gets_a_failed_reply_and_keeps_the_earlier_proposal
     assert primary.to_plain() == backup.to_plain()
 
 
-@pytest.mark.parametrize(("module", "function"), [(wire, "server_request"), (frontend_core, "why_forbidden")])
+@pytest.mark.parametrize(("module", "function"), [(wire, "decode_server_request"), (frontend_core, "why_forbidden")])
 def test_a_bug_in_the_front_end_drops_only_that_request_of_an_array(monkeypatch, module, function):
     original = getattr(module, function)
 

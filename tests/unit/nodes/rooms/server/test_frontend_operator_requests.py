@@ -60,7 +60,7 @@ def ask(frontend: SimulatedFrontend, message: ServerRequest, peer: Principal | N
         frontend.run_workers()
     [(_, payload)] = frontend.core.outbox.flush()
     term_requests = CloseRequest | OpenRequest | CorrectRequest
-    decode = wire.decode_closing if isinstance(message, term_requests) else wire.decode_answers
+    decode = wire.decode_any_reply if isinstance(message, term_requests) else wire.decode_answers
     [answer] = decode(payload).messages
     return answer
 
@@ -170,7 +170,7 @@ def test_backup_refuses_releases_and_closings() -> None:
     backup = SimulatedFrontend("b")
     backup.send(msgpack(LIB, CIE), peer=OPERATOR)
     [(_, payload)] = backup.core.outbox.flush()
-    assert [res.code for res in wire.decode_closing(payload).messages if isinstance(res, Res)] == ["NOT_ACTIVE"] * 2
+    assert [res.code for res in wire.decode_any_reply(payload).messages if isinstance(res, Res)] == ["NOT_ACTIVE"] * 2
     assert (request_count(backup, "release", "UNAVAILABLE"), request_count(backup, "close", "UNAVAILABLE")) == (1, 1)
 
 

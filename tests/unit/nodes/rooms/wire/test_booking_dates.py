@@ -21,18 +21,18 @@ from nodes.rooms.wire.schema import (
     TermChangeReply,
     fields_of,
 )
-from nodes.transport.encoding import DEPTH_MAX, Encoding, whole
+from nodes.transport.encoding import DEPTH_MAX, Encoding, pack_single_payload
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Days, Proposal, Reserve
-from projections.rooms.domain.meeting_times import hours_of, week_set
+from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 
 TODAY, FIRST, LAST = "2027-03-10", "2027-03-15", "2027-04-05"
-MONDAY = hours_of(["MO 08:00-10:00"])
+MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 EXAM = ("2027-03-17", 9 * 60, 24 * 60)
-ODD_WEEKS = week_set(range(1, 54, 2))
+ODD_WEEKS = week_mask(range(1, 54, 2))
 RECEIPT = Receipt(1, 5, "ab", 2)
 SERIES = Requirements(
-    hours=MONDAY, weeks=week_set([4, 5]), details=(("instructor", "Ñandú"), ("title", "Optics")), skips_breaks=True,
+    hours=MONDAY, weeks=week_mask([4, 5]), details=(("instructor", "Ñandú"), ("title", "Optics")), skips_breaks=True,
     since=TODAY, first=FIRST, last=LAST, term_start="2027-02-22", origin=(("hours", "x" * 450), ("key", "")),
 )  # fmt: skip
 RESOLVED = SERIES._replace(
@@ -69,7 +69,9 @@ def sent_map(message):
 
 
 def through_worker(message):
-    return worker_protocol.untagged(worker_protocol.unpack(worker_protocol.pack(worker_protocol.tagged(message))))
+    return worker_protocol.from_tagged_tuple(
+        worker_protocol.unpack(worker_protocol.pack(worker_protocol.to_tagged_tuple(message)))
+    )
 
 
 @both_encodings
@@ -104,7 +106,7 @@ def test_server_request_round_trips_over_the_wire_and_through_a_worker(request_,
 )
 def test_reply_round_trips_and_is_within_the_limits_of_older_readers(reply, days, encoding):
     reply = reply._replace(days=days)
-    assert wire.decode_closing(wire.encode(reply, encoding)).messages == [reply]
+    assert wire.decode_any_reply(wire.encode(reply, encoding)).messages == [reply]
     assert repr(through_worker(reply)) == repr(reply)
     fields = sent_map(reply)
     check_unknown(fields, frozenset(), DEPTH_MAX)
@@ -114,7 +116,7 @@ def test_reply_round_trips_and_is_within_the_limits_of_older_readers(reply, days
 
 def test_messages_without_new_fields_keep_their_released_length():
     messages = RELEASE, CORRECTION, ACCEPTED, CORRECTED, Proposal("t1", (), (), (), 9)
-    decoders = [wire.decode_requests] * 2 + [wire.decode_closing] * 3
+    decoders = [wire.decode_requests] * 2 + [wire.decode_any_reply] * 3
     decoded = [
         decode(wire.encode(message, Encoding.MSGPACK)).messages[0]
         for decode, message in zip(decoders, messages, strict=True)
@@ -210,7 +212,7 @@ def test_largest_reply_can_be_read(encoding):
     reply = ACCEPTED._replace(classrooms=rooms[:1_000], labs=rooms[1_000:], now=rooms, fit=requirements)
     payload = wire.encode(reply, encoding)
     assert wire.decode_answers(payload).messages == [reply]
-    assert wire.decode_answers(whole([payload] * 2, encoding)).messages == [reply] * 2
+    assert wire.decode_answers(pack_single_payload([payload] * 2, encoding)).messages == [reply] * 2
 
 
 @pytest.mark.parametrize(

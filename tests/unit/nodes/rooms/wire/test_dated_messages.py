@@ -7,22 +7,22 @@ import json
 import pytest
 
 from nodes.config.cluster import ConfigError
-from nodes.config.file import load, render
+from nodes.config.file import load, render_toml
 from nodes.rooms import wire
-from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.catalog_file import configured_machine
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import Principal
-from nodes.rooms.server.worker_protocol import encode_job, pack, tagged, unpack, untagged
+from nodes.rooms.server.worker_protocol import encode_job, from_tagged_tuple, pack, to_tagged_tuple, unpack
 from nodes.rooms.wire.schema import CorrectRequest, DatesRequest, InvalidMessage, PlacementsRequest, TermChangeReply
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 
-MONDAY = hours_of(["MO 08:00-10:00"])
+MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 CHANGES = Change(1, "a", "A-1", None), PlacementChange(1, "b", "", "A-2", MONDAY, 4)
 COR = PlacementsRequest("t", "2026-2", "painting")
 
@@ -37,9 +37,9 @@ COR = PlacementsRequest("t", "2026-2", "painting")
     TermChangeReply("t", "2026-2", None, CHANGES),
 ])  # fmt: skip
 def test_dated_message_round_trips_over_the_wire_and_through_a_worker(message, encoding):
-    decode = wire.decode_closing if isinstance(message, TermChangeReply) else wire.decode_requests
+    decode = wire.decode_any_reply if isinstance(message, TermChangeReply) else wire.decode_requests
     [decoded] = decode(wire.encode(message, encoding)).messages
-    assert repr(decoded) == repr(untagged(unpack(pack(tagged(message))))) == repr(message)
+    assert repr(decoded) == repr(from_tagged_tuple(unpack(pack(to_tagged_tuple(message))))) == repr(message)
 
 
 @pytest.mark.parametrize("fields", [
@@ -81,12 +81,12 @@ def test_term_dates_are_read_from_the_configuration(tmp_path):
     text = '[dates."2026-2"]\nfirst = 2026-08-31\nlast = "2026-12-18"\npauses = [[2026-09-07, 2026-09-07, "Labor Day"]]'
     path.write_text(text)
     config = load(path, {}, {})
-    assert rooms_of(config).settings.calendars["2026-2"].breaks[0].name == "Labor Day"
-    path.write_text(render(config, tmp_path))
+    assert configured_machine(config).settings.calendars["2026-2"].breaks[0].name == "Labor Day"
+    path.write_text(render_toml(config, tmp_path))
     assert load(path, {}, {}) == config
     path.write_text(text.replace("2026-12-18", "2026-09-01"))
     with pytest.raises(ConfigError, match="not within the term"):
-        rooms_of(load(path, {}, {}))
+        configured_machine(load(path, {}, {}))
 
 
 @pytest.mark.parametrize("count", [400, PLACEMENT_CHANGES_MAX])
@@ -95,4 +95,4 @@ def test_a_large_correction_and_its_reply_can_be_read(count):
     request, reply = COR._replace(changes=changes), TermChangeReply("t", "2026-2", None, changes)
     assert wire.decode_requests(payload_of(request)).messages == [request]
     for encoding in Encoding:
-        assert wire.decode_closing(encode_job(encoding.value, (tagged(reply),))).messages == [reply]
+        assert wire.decode_any_reply(encode_job(encoding.value, (to_tagged_tuple(reply),))).messages == [reply]

@@ -9,7 +9,7 @@ import msgpack
 import pytest
 
 from nodes.rooms import wire
-from nodes.rooms.server.worker_protocol import pack, tagged, unpack, untagged
+from nodes.rooms.server.worker_protocol import from_tagged_tuple, pack, to_tagged_tuple, unpack
 from nodes.rooms.wire.schema import (
     CloseRequest,
     DroppedMessage,
@@ -20,9 +20,9 @@ from nodes.rooms.wire.schema import (
     Res,
     TermClosedReply,
 )
-from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, join
+from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, pack_payloads
 from projections.rooms.commands import Answer, Proposal, Reserve, Result, TermResult
-from projections.rooms.decisions.field_validation import spoken
+from projections.rooms.decisions.field_validation import format_field_name
 from projections.rooms.domain.requirements import Requirements
 
 SOL: dict[str, Any] = {
@@ -80,16 +80,16 @@ def test_release_and_term_close_messages_decode_to_their_request_types(encode_fi
 @both_encodings
 def test_term_close_gets_a_term_closed_reply_or_a_refusal(encode_fields: Any) -> None:
     close_reply = TermClosedReply("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
-    assert wire.decode_closing(encode_fields(CER)).messages == [close_reply]
+    assert wire.decode_any_reply(encode_fields(CER)).messages == [close_reply]
     assert (
-        wire.answer_to_closing("q1", TermResult("2025-2", "ACCEPTED", None, None, 2_000, 60, 1), close_reply[5])
+        wire.admin_reply("q1", TermResult("2025-2", "ACCEPTED", None, None, 2_000, 60, 1), close_reply[5])
         == close_reply
     )
     refusal = Res("q1", "INVALID", "UNKNOWN_TERM", "no such term")
-    assert wire.answer_to_closing("q1", TermResult("2025-2", *refusal[1:4]), None) == refusal
+    assert wire.admin_reply("q1", TermResult("2025-2", *refusal[1:4]), None) == refusal
     for encoding in Encoding:
         for answer in (close_reply, refusal):
-            assert wire.decode_closing(wire.encode(answer, encoding)).messages == [answer]
+            assert wire.decode_any_reply(wire.encode(answer, encoding)).messages == [answer]
 
 
 @both_encodings
@@ -162,7 +162,7 @@ def test_error_names_the_invalid_field_of_a_room_request(
     res = invalid.as_res()
     assert (res.status, res.code) == ("INVALID", "BAD_FIELD")
     assert res.reason is not None
-    assert res.reason.startswith(f"{spoken(field)}: ")
+    assert res.reason.startswith(f"{format_field_name(field)}: ")
 
 
 @both_encodings
@@ -216,7 +216,7 @@ def test_error_names_the_invalid_field_of_a_release_or_term_close_request(
 def test_error_names_the_invalid_field_of_a_term_closed_reply(
     encode_fields: Any, changes: dict[str, Any], field: str
 ) -> None:
-    [invalid] = wire.decode_closing(encode_fields(with_fields(CER, **changes))).messages
+    [invalid] = wire.decode_any_reply(encode_fields(with_fields(CER, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
 
@@ -437,8 +437,8 @@ def test_malformed_result_message_is_refused(changes: dict[str, Any]) -> None:
 
 def test_application_result_is_converted_to_a_result_message() -> None:
     result = Result("t1", "ACCEPTED", None, None, ("C1", "C2"), ("L1",), ("C3",))
-    assert wire.res_of(result, Receipt(2, 9, "ab" * 32, 2)) == ACCEPTED
-    assert wire.res_of(Result("t1", "DENIED", "NOT_ENOUGH_ROOMS", "no"), None).receipt is None
+    assert wire.result_message(result, Receipt(2, 9, "ab" * 32, 2)) == ACCEPTED
+    assert wire.result_message(Result("t1", "DENIED", "NOT_ENOUGH_ROOMS", "no"), None).receipt is None
 
 
 @both_encodings
@@ -575,13 +575,13 @@ def test_program_request_with_a_duplicate_key_is_invalid_with_or_without_an_id()
 @pytest.mark.parametrize("encoding", Encoding)
 def test_joined_messages_arrive_as_arrays_within_the_limits(encoding: Encoding) -> None:
     encoded = wire.encode(RESERVE, encoding)
-    assert join([], encoding) == []
-    assert join([encoded], encoding) == [encoded]
-    payloads = join([encoded] * 2_500, encoding)
+    assert pack_payloads([], encoding) == []
+    assert pack_payloads([encoded], encoding) == [encoded]
+    payloads = pack_payloads([encoded] * 2_500, encoding)
     counts = [len(wire.decode_requests(payload).messages) for payload in payloads]
     assert counts == [1_000, 1_000, 500]
     large_proposal = wire.encode(Proposal("t1", tuple(f"B{n:04}" for n in range(1_000)), (), (), 1), encoding)
-    for payload in join([large_proposal] * 300, encoding):
+    for payload in pack_payloads([large_proposal] * 300, encoding):
         assert len(payload) <= 1 << 20
         assert all(message.transaction_id == "t1" for message in wire.decode_answers(payload).messages)  # type: ignore[union-attr]
 
@@ -598,7 +598,7 @@ def test_requirements_round_trip_in_requests_and_replies(encode_fields: Any) -> 
         assert wire.decode_program_request(wire.encode(request, encoding))[0] == request
         for answer in (Proposal("t1", ("A1",), (), (), 9, requirements), accepted):
             assert wire.decode_answers(wire.encode(answer, encoding)).messages == [answer]
-            assert untagged(unpack(pack(tagged(answer)))) == answer
+            assert from_tagged_tuple(unpack(pack(to_tagged_tuple(answer)))) == answer
 
 
 @both_encodings

@@ -9,7 +9,7 @@ import pytest
 
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import payload_of
-from nodes.rooms.server.worker_protocol import pack, tagged, unpack, untagged
+from nodes.rooms.server.worker_protocol import from_tagged_tuple, pack, to_tagged_tuple, unpack
 from nodes.rooms.wire.schema import CorrectRequest, InvalidMessage, OpenRequest, Receipt, TermChangeReply
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Change
@@ -40,17 +40,17 @@ def test_term_requests_and_replies_round_trip(encoding: Encoding) -> None:
     kept_for = OwningFaculty(1, "Artes"), OwningFaculty(2, "Derecho")
     request = request._replace(rooms=(LABELLED.rooms[0]._replace(kept_for=kept_for), *LABELLED.rooms[1:]))
     assert wire.decode_requests(wire.encode(request, encoding)).messages == [request]
-    assert untagged(unpack(pack(tagged(request)))) == request
+    assert from_tagged_tuple(unpack(pack(to_tagged_tuple(request)))) == request
     changes = Change(3, "t1", "A1", "A2"), Change(3, "t1", "A3", ""), Change(3, "t2", "A4", None)
     correction = CorrectRequest("c1", "2026-2", "flood", ("A1",), ("A2",), changes)
     assert wire.decode_requests(wire.encode(correction, encoding)).messages == [correction]
-    assert untagged(unpack(pack(tagged(correction)))) == correction
+    assert from_tagged_tuple(unpack(pack(to_tagged_tuple(correction)))) == correction
     for reply in (
         TermChangeReply("o1", "2026-2", Receipt(1, 9, "ab", 2), changes[:2]),
         TermChangeReply("o1", "2026-2", None),
     ):
-        assert untagged(unpack(pack(tagged(reply)))) == reply
-        assert wire.decode_closing(wire.encode(reply, encoding)).messages == [reply]
+        assert from_tagged_tuple(unpack(pack(to_tagged_tuple(reply)))) == reply
+        assert wire.decode_any_reply(wire.encode(reply, encoding)).messages == [reply]
 
 
 def test_long_room_list_is_sent_as_an_array() -> None:

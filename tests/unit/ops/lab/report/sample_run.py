@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
-from nodes.config.cluster import ClusterConfig, FacultyName, one_host
-from ops.lab.report.aggregation import figures
+from nodes.config.cluster import ClusterConfig, FacultyName, single_host_config
+from ops.lab.report.aggregation import build_report_data
 from ops.lab.report.run_record import (
     AcceptanceResult,
     ConcurrencyStep,
@@ -51,7 +51,7 @@ ROOMS = [
 
 def config(directory: Path) -> ClusterConfig:
     names = {number: FacultyName(f"Facultad {number}", dict(enumerate(PROGRAMS, 1))) for number in (1, 2)}
-    return one_host(directory, cluster_id="c", faculties=2, names=names)
+    return single_host_config(directory, cluster_id="c", faculties=2, names=names)
 
 
 def final_reply(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED") -> FinalReply:
@@ -78,7 +78,7 @@ def model() -> LatencyReadModel:
     """Return a latency model in which half of each request's time was spent at the server."""
     latencies = LatencyReadModel()
     for reply in all_replies():
-        latencies.tell(reply)
+        latencies.add_final_reply(reply)
     for request in latencies.requests.values():
         if request.status != "UNKNOWN":
             request.server_sol_res_us = (request.program_us or 0) // 2
@@ -88,4 +88,4 @@ def model() -> LatencyReadModel:
 
 def a_report(directory: Path, run: RunRecord | None = RUN) -> dict[str, Any]:
     """Return the report's figures for a run, or for the same requests without a run."""
-    return figures(config(directory), model(), run, ROOMS)
+    return build_report_data(config(directory), model(), run, ROOMS)

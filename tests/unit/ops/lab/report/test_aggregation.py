@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ops.lab.report.aggregation import figures
-from ops.lab.report.statistics import nearest_rank
+from ops.lab.report.aggregation import build_report_data
+from ops.lab.report.statistics import nearest_rank_percentile
 from ops.lab.report.tables import OUTCOMES
 from projections.rooms.history.latency import LatencyReadModel, LatencySample, LatencySource
 from tests.unit.ops.lab.report.sample_run import ASYNC, ROUNDS, a_report, all_replies, config, final_reply
@@ -25,11 +25,11 @@ def test_each_status_is_counted_under_its_outcome(tmp_path: Path) -> None:
     latencies = LatencyReadModel()
     statuses = ("ACCEPTED", "DENIED", "CANCELED", "UNAVAILABLE", "UNAVAILABLE", "INVALID", "UNKNOWN")
     for number, status in enumerate(statuses):
-        latencies.tell(final_reply(number, "stress-0", ASYNC, status))
-    latencies.take(
+        latencies.add_final_reply(final_reply(number, "stress-0", ASYNC, status))
+    latencies.add_sample(
         LatencySource("server", "a", 1), LatencySample(1, "sol_res", "async", "", 1, 0, "nobody knows more", 9, 9)
     )
-    [load] = figures(config(tmp_path), latencies, None, [])["loads"]
+    [load] = build_report_data(config(tmp_path), latencies, None, [])["loads"]
     assert [load[outcome] for outcome in OUTCOMES] == [1, 1, 1, 3, 2]
     assert (load["satisfied"], load["unsatisfied"], load["requests"]) == (1, 7, 8)
 
@@ -38,7 +38,7 @@ def test_percentiles_use_only_the_loads_requests(tmp_path: Path) -> None:
     load = a_report(tmp_path)["loads"][0]
     terms = {load_round.term for load_round in ROUNDS if load_round.load.pattern == "async"}
     durations_us = sorted(reply.us for reply in all_replies() if reply.term in terms)
-    assert load["program"]["p95_ms"] == nearest_rank(durations_us, 95) / 1_000
+    assert load["program"]["p95_ms"] == nearest_rank_percentile(durations_us, 95) / 1_000
     assert load["server"]["max_ms"] == max(durations_us) / 2_000
     assert load["distribution"]["program"][94] == load["program"]["p95_ms"]
     assert len(load["distribution"]["program"]) == 100

@@ -6,7 +6,18 @@ import re
 
 import pytest
 
-from ops.lab.report.charts import HEIGHT, LEFT, RIGHT, WIDTH, Axis, AxisMarker, Series, bars, dots, lines
+from ops.lab.report.charts import (
+    HEIGHT,
+    LEFT,
+    RIGHT,
+    WIDTH,
+    Axis,
+    AxisMarker,
+    Series,
+    render_line_chart,
+    render_scatter_plot,
+    render_stacked_bars,
+)
 
 
 @pytest.mark.parametrize("log", [False, True])
@@ -15,16 +26,21 @@ def test_axis_spans_all_values(values: list[float], log: bool) -> None:
     axis = Axis(values, 0, 100, log=log, from_zero=False)
     assert axis.ticks == sorted(set(axis.ticks))
     assert 2 <= len(axis.ticks) <= (20 if log else 9)
-    assert all(0 <= axis.px(value) <= 100 for value in values)
-    assert (axis.px(axis.ticks[0]), axis.px(axis.ticks[-1])) == (0, 100)
+    assert all(0 <= axis.to_pixels(value) <= 100 for value in values)
+    assert (axis.to_pixels(axis.ticks[0]), axis.to_pixels(axis.ticks[-1])) == (0, 100)
 
 
 def test_empty_data_gives_no_chart() -> None:
-    assert lines([], "x", "y") == lines([Series("a", [])], "x", "y") == bars([], [], "y") == ""
+    assert (
+        render_line_chart([], "x", "y")
+        == render_line_chart([Series("a", [])], "x", "y")
+        == render_stacked_bars([], [], "y")
+        == ""
+    )
 
 
 def test_every_point_lies_inside_the_plot_area() -> None:
-    svg = dots([Series("a", [(-5, 1), (900, 2_000)])], "x", "y", [AxisMarker(0, "killed")], log_y=True)
+    svg = render_scatter_plot([Series("a", [(-5, 1), (900, 2_000)])], "x", "y", [AxisMarker(0, "killed")], log_y=True)
     positions = [(float(x), float(y)) for x, y in re.findall(r'cx="([\d.]+)" cy="([\d.]+)"', svg)]
     assert len(positions) == 2
     assert all(LEFT <= x <= WIDTH - RIGHT and 0 <= y <= HEIGHT for x, y in positions)
@@ -32,7 +48,9 @@ def test_every_point_lies_inside_the_plot_area() -> None:
 
 
 def test_stacked_bar_heights_are_proportional() -> None:
-    svg = bars(["one"], [Series("a", [(0, 30)]), Series("b", [(0, 10)]), Series("none", [(0, 0)])], "rooms")
+    svg = render_stacked_bars(
+        ["one"], [Series("a", [(0, 30)]), Series("b", [(0, 10)]), Series("none", [(0, 0)])], "rooms"
+    )
     a, b, none = (float(height) for height in re.findall(r'<rect [^>]* height="([\d.]+)"', svg))
     assert a == pytest.approx(3 * b, abs=0.3)
     assert none == 0
@@ -41,13 +59,15 @@ def test_stacked_bar_heights_are_proportional() -> None:
 
 def test_missing_value_splits_a_chart_line_and_an_isolated_point_is_a_dot() -> None:
     flat_points = [(float(x), 1.0) for x in range(20)]
-    svg = lines([Series("a", [*flat_points, (20, None), (21, 3.0), (22, None), (23, 2.0), (24, 2.0)])], "x", "y")
+    svg = render_line_chart(
+        [Series("a", [*flat_points, (20, None), (21, 3.0), (22, None), (23, 2.0), (24, 2.0)])], "x", "y"
+    )
     assert [len(points.split()) for points in re.findall(r'points="([^"]*)"', svg)] == [20, 1, 2]
     assert svg.count("<circle") == 1
-    assert lines([Series("a", [(0, None)])], "x", "y") == ""
+    assert render_line_chart([Series("a", [(0, None)])], "x", "y") == ""
 
 
 def test_short_series_has_point_markers_and_a_single_series_has_no_legend() -> None:
-    svg = lines([Series("a", [(10, 1), (500, 2)])], "x", "y", log_x=True)
+    svg = render_line_chart([Series("a", [(10, 1), (500, 2)])], "x", "y", log_x=True)
     assert (svg.count("<circle"), "legend" in svg) == (2, False)
-    assert "legend" in lines([Series("a", [(1, 1)]), Series("b", [(1, 2)])], "x", "y")
+    assert "legend" in render_line_chart([Series("a", [(1, 1)]), Series("b", [(1, 2)])], "x", "y")

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from ops.lab.report import tables
-from ops.lab.report.html_page import page
-from ops.lab.report.translations import LANGUAGES, words_of
+from ops.lab.report.html_page import render_report_page
+from ops.lab.report.translations import LANGUAGES, load_report_translations
 from tests.unit.ops.lab.report.sample_run import RUN, a_report
 
 VOID = {"meta", "circle", "line", "polyline", "br"}
@@ -48,16 +48,20 @@ class Parsed(HTMLParser):
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("run", [RUN, None])
 def test_page_is_self_contained_and_includes_the_tables(tmp_path: Path, language: str, run: Any) -> None:
-    figures, words = a_report(tmp_path, run), words_of(language)
-    text = page(figures, words, language)
+    figures, words = a_report(tmp_path, run), load_report_translations(language)
+    text = render_report_page(figures, words, language)
     assert not re.search(r"https?://|@import|url\(", text)
     parsed = Parsed(text)
     assert parsed.loaded == []
     written = " ".join(parsed.written)
-    for table in (tables.table3(figures, words), tables.legs(figures, words), tables.cases(figures, words)):
+    for table in (
+        tables.build_latency_table(figures, words),
+        tables.build_protocol_step_table(figures, words),
+        tables.build_acceptance_table(figures, words),
+    ):
         for cell in (*table.columns, *(cell for row in table.rows for cell in row)) if table.rows else ():
             assert cell in written
-    for sentence in tables.conclusions(figures, words):
+    for sentence in tables.conclusion_sentences(figures, words):
         assert sentence in written
     assert text.count("<figure>") == (9 if run else 4)
 
@@ -66,9 +70,11 @@ def test_user_supplied_names_are_escaped(tmp_path: Path) -> None:
     figures = a_report(tmp_path)
     figures["programs"][0]["program"] = '<script>alert("x")</script>'
     figures["rooms"][0]["name"] = "<b>"
-    Parsed(page(figures, words_of("en"), "en"))
+    Parsed(render_report_page(figures, load_report_translations("en"), "en"))
 
 
 def test_an_empty_cluster_has_a_page(tmp_path: Path) -> None:
     figures = a_report(tmp_path, None) | {"loads": [], "legs": [], "programs": [], "recoveries": [], "rooms": []}
-    assert words_of("en")["no_recovery"] in page(figures, words_of("en"), "en")
+    assert load_report_translations("en")["no_recovery"] in render_report_page(
+        figures, load_report_translations("en"), "en"
+    )

@@ -9,23 +9,23 @@ from typing import Any, cast
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.replication.datadir import initialise
 from ops.lab.report import workloads
-from ops.lab.report.latency_reader import longest_log
-from ops.lab.report.runner import _cp7
+from ops.lab.report.latency_reader import longest_log_directory
+from ops.lab.report.runner import _check_latency_table_complete
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 
 def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> None:
-    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
     a, b = (server.data for server in config.servers)
     shutil.rmtree(a)
-    assert longest_log(config) == b
+    assert longest_log_directory(config) == b
     shutil.rmtree(b)
     with pytest.raises(CommandExit) as raised:
-        longest_log(config)
+        longest_log_directory(config)
     assert raised.value.exit_code == UNREACHABLE
 
 
@@ -34,5 +34,5 @@ def test_cp7_report_case_fails_if_a_request_is_unanswered(status: str, is_met: b
     programs = workloads.FACULTIES * workloads.FACULTIES
     replies = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
     stage = SimpleNamespace(told=[*replies, SimpleNamespace(term="t", status=status)])
-    case = _cp7(cast(Any, stage), [cast(Any, SimpleNamespace(term="t", load=(7, 2)))])
+    case = _check_latency_table_complete(cast(Any, stage), [cast(Any, SimpleNamespace(term="t", load=(7, 2)))])
     assert case.is_met is is_met

@@ -9,7 +9,7 @@ import pytest
 from ops.lab.report import aggregation, tables
 from ops.lab.report.load_driver import first_result_after_failover
 from ops.lab.report.run_record import AcceptanceResult
-from ops.lab.report.translations import words_of
+from ops.lab.report.translations import load_report_translations
 from projections.rooms.history.latency import FinalReply
 from tests.unit.ops.lab.report.sample_run import RUN, STRIKE
 
@@ -36,12 +36,14 @@ def test_recovery_time_ends_at_the_first_result_from_the_new_primary(history, ex
 
 def test_a_stored_negative_time_is_not_reported_as_a_pass():
     run = replace(RUN, strike=replace(STRIKE, first_reply_us=STRIKE.killed_us - 10_429_000))
-    case = aggregation._case(AcceptanceResult("CP8", True, "observed_CP8", {"ms": -10_429}), run)
+    case = aggregation._acceptance_case_data(AcceptanceResult("CP8", True, "observed_CP8", {"ms": -10_429}), run)
     assert (run.strike.first_reply_ms, case["is_met"], case["told"]["ms"]) == (None, None, None)
 
 
 def test_recovery_time_is_reported_with_the_failover_that_followed_the_kill():
     phases = {"primary": "b", "detect_ms": 500, "promote_ms": 5, "first_event_ms": 1}
     recoveries = [{"epoch": epoch, **phases} for epoch in (2, 4, 6)]
-    table = tables.recoveries({"strike": {"epoch": 3, "first_reply_ms": 520}, "recoveries": recoveries}, words_of("en"))
+    table = tables.build_failover_table(
+        {"strike": {"epoch": 3, "first_reply_ms": 520}, "recoveries": recoveries}, load_report_translations("en")
+    )
     assert [row[-1] for row in table.rows] == ["–", "520", "–"]

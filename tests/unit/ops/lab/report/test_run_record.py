@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from ops.lab.report.output_files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_files
-from ops.lab.report.run_record import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_told, write_run
+from ops.lab.report.run_record import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_saved_replies, write_run
 from projections.rooms.history.latency import COLUMNS
 from tests.unit.ops.command import aulario
 from tests.unit.ops.lab.report.sample_run import RUN, a_report, all_replies, model
 
 
 def test_run_record_round_trips(tmp_path: Path) -> None:
-    assert (read_run(tmp_path), read_told(tmp_path)) == (None, [])
+    assert (read_run(tmp_path), read_saved_replies(tmp_path)) == (None, [])
     write_run(tmp_path, RUN, all_replies())
     loaded_run = read_run(tmp_path)
     assert loaded_run is not None
@@ -31,7 +31,7 @@ def test_run_record_round_trips(tmp_path: Path) -> None:
         )
         == RUN
     )
-    assert read_told(tmp_path) == all_replies()
+    assert read_saved_replies(tmp_path) == all_replies()
 
 
 @pytest.mark.parametrize("name", [RUN_FILE, PAGE])
@@ -62,7 +62,7 @@ def test_a_run_of_another_format_is_refused(tmp_path: Path) -> None:
 def test_invalid_programs_file_is_refused(tmp_path: Path) -> None:
     (tmp_path / PROGRAMS_FILE).write_text("faculty_id\nx\n")
     with pytest.raises(InvalidRunFile, match=PROGRAMS_FILE):
-        read_told(tmp_path)
+        read_saved_replies(tmp_path)
 
 
 def rows(path: Path) -> list[dict[str, str]]:

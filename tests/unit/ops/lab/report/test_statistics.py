@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ops.lab.report.statistics import nearest_rank, summarise
+from ops.lab.report.statistics import nearest_rank_percentile, summarize_durations
 
 
 def by_definition(values: list[int], percent: int) -> int:
@@ -22,14 +22,14 @@ def by_definition(values: list[int], percent: int) -> int:
 
 @given(st.lists(st.integers(0, 50), min_size=1, max_size=60), st.integers(1, 100))
 def test_nearest_rank_matches_its_definition(values: list[int], percent: int) -> None:
-    assert nearest_rank(sorted(values), percent) == by_definition(values, percent)
+    assert nearest_rank_percentile(sorted(values), percent) == by_definition(values, percent)
 
 
 def test_latency_summary_is_in_milliseconds() -> None:
-    summary = summarise([us * 1_000 for us in range(1, 101)] + [None])
+    summary = summarize_durations([us * 1_000 for us in range(1, 101)] + [None])
     assert summary == (100, 50.5, 1.0, 100.0, 50.0, 95.0, 99.0)
 
 
 @pytest.mark.parametrize("values", [[], [None]])
 def test_no_measurements_give_no_summary(values: list[int | None]) -> None:
-    assert summarise(values) is None
+    assert summarize_durations(values) is None

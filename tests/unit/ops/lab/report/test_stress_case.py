@@ -7,8 +7,8 @@ from dataclasses import asdict
 import pytest
 
 from ops.lab.report import tables
-from ops.lab.report.acceptance_runner import cp9
-from ops.lab.report.translations import words_of
+from ops.lab.report.acceptance_runner import check_stress_test
+from ops.lab.report.translations import load_report_translations
 from tests.unit.ops.lab.report.sample_run import ASYNC, STEPS, final_reply
 
 
@@ -17,7 +17,7 @@ def stress_case(statuses: list[str], *, alive: bool = True):
     results = [final_reply(1, "stress-10-0", ASYNC)] * 400 + [
         final_reply(2, "stress-50-0", ASYNC, status) for status in statuses
     ]
-    return cp9(STEPS, results, alive=alive)
+    return check_stress_test(STEPS, results, alive=alive)
 
 
 @pytest.mark.parametrize(
@@ -45,4 +45,4 @@ def test_cp9_is_met_only_without_undocumented_losses_or_dead_processes(
 )  # fmt: skip
 def test_report_states_the_number_of_lost_requests(language: str, expected: str) -> None:
     case = stress_case(["DENIED"] * 397 + ["UNKNOWN", "UNAVAILABLE"])
-    assert expected in str(tables.cases({"cases": [asdict(case)]}, words_of(language)))
+    assert expected in str(tables.build_acceptance_table({"cases": [asdict(case)]}, load_report_translations(language)))

@@ -9,8 +9,8 @@ from collections import Counter
 import pytest
 
 from ops.lab.report import command, tables
-from ops.lab.report.terminal_table3 import table3_lines
-from ops.lab.report.translations import LANGUAGES, words_of
+from ops.lab.report.terminal_table3 import format_latency_table
+from ops.lab.report.translations import LANGUAGES, load_report_translations
 from tests.unit.ops.lab.report.sample_run import a_report
 
 
@@ -23,8 +23,8 @@ def words_in(texts):
 def test_summary_table_fits_the_terminal_without_truncation(tmp_path, language, loads, width, parts):
     figures = a_report(tmp_path)
     figures["loads"] = (figures["loads"] * loads)[:loads]
-    table = tables.table3(figures, words_of(language))
-    lines = table3_lines(table, width)
+    table = tables.build_latency_table(figures, load_report_translations(language))
+    lines = format_latency_table(table, width)
     assert max(map(len, lines)) <= width
     rows = [table.labels, *table.rows]
     assert words_in(lines) == words_in([row[0] for row in rows] * parts + [cell for row in rows for cell in row[1:]])
@@ -32,7 +32,7 @@ def test_summary_table_fits_the_terminal_without_truncation(tmp_path, language, 
 
 def test_the_option_table3_prints_nothing_after_the_table(tmp_path, capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "100")
-    command._print(json.loads(json.dumps(a_report(tmp_path))), "en", "table", only_table3=True)
+    command._print_report(json.loads(json.dumps(a_report(tmp_path))), "en", "table", only_table3=True)
     lines = capsys.readouterr().out.splitlines()
     assert lines[1] == "Table 3: performance"
     assert lines[-1].startswith("Requests a second")

@@ -6,7 +6,7 @@ from datetime import date
 import msgspec
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.meetings import CalendarQuery, MeetingQuery, get_calendar, list_meetings
@@ -24,7 +24,7 @@ def get(tmp_path, monkeypatch):
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     campus.do(CloseTerm(TERM, ANA))
-    config = one_host(tmp_path, cluster_id="campus", faculties=1)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     api = ApiContext(config, tmp_path, LogFollower(config))
     for batch in campus.batches:
         api.history.apply(batch)

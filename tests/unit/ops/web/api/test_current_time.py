@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.terminal import time_zone
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
@@ -25,7 +25,7 @@ def campus():
 
 @pytest.fixture
 def call_at(campus, tmp_path, monkeypatch):
-    config = one_host(tmp_path, cluster_id="campus", faculties=1)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     api = ApiContext(config, tmp_path, LogFollower(config))
     monkeypatch.setattr(time_zone, "_configured", ZONE)
 

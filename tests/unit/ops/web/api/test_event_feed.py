@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.web.api import handler_context
 from ops.web.api.problems import ApiError
 from ops.web.api.reading import event_feed
@@ -16,7 +16,7 @@ from tests.unit.ops.web.rooms.test_log_follower import a_history, store, until
 
 @pytest.fixture
 def config(tmp_path):
-    return one_host(tmp_path, cluster_id="campus", faculties=1)
+    return single_host_config(tmp_path, cluster_id="campus", faculties=1)
 
 
 def test_event_feed_reads_old_events_from_disk_and_recent_ones_from_memory(config, monkeypatch):
@@ -45,7 +45,7 @@ def test_event_feed_reads_old_events_from_disk_and_recent_ones_from_memory(confi
 
     last, tail, all_events = asyncio.run(read())
     exporter = EventExporter()
-    exported = json.loads(json.dumps([event for batch in driver.batches for event in exporter.feed(batch)]))
+    exported = json.loads(json.dumps([event for batch in driver.batches for event in exporter.export_batch(batch)]))
     assert list(map(json.loads, all_events)) == exported
     assert list(map(json.loads, tail)) == exported[last - 3 : last]
 

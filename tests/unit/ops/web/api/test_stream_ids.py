@@ -46,9 +46,9 @@ def stream_ids(tmp_path_factory):
         log.write(LogWrite(BATCHES, commit_seq=len(IDS)))
     config = config_in_force(directory)
     api = ApiContext(config, directory, LogFollower(config))
-    api.service(EventReaders)
+    api.get_service(EventReaders)
     create_token(api.people, "reader", [READ_ONLY])
-    [token] = api.people.grants.all()
+    [token] = api.people.grants.list_valid_grants()
 
     async def follow_log():
         await api.follower.start(lambda update: None)

@@ -14,13 +14,13 @@ from urllib.parse import quote, unquote, urlencode
 import pytest
 from starlette.types import ASGIApp
 
-from nodes.keys.key_management import make_missing
+from nodes.keys.key_management import create_missing_keys
 from nodes.keys.principals import Principal
-from ops.chat.bootstrap import ensure_config, let_in, place_of
-from ops.config.application_lookup import principals_of
-from ops.config.directory import config_in_force, prepare
+from ops.chat.bootstrap import create_and_allow_keys, ensure_config, locate_chat
+from ops.config.application_lookup import initial_principals
+from ops.config.directory import config_in_force, prepare_cluster
 from ops.web.authentication import UserSessions
-from ops.web.chat.app import part
+from ops.web.chat.app import build_app
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
@@ -28,7 +28,7 @@ from ops.web.chat.websocket_session import SharedChatState
 from ops.web.rooms import app as rooms_part
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import build
+from ops.web.server import build_asgi_app
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
@@ -60,20 +60,20 @@ class Answer(NamedTuple):
 def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
     """Build the web application for a stopped cluster and messenger."""
     directory: Path = tmp_path_factory.mktemp("campus")
-    prepare(directory, base_port=21_000, faculties=1, overrides={})
+    prepare_cluster(directory, base_port=21_000, faculties=1, overrides={})
     with (directory / "aulario.toml").open("a") as file:
         file.write(WEB)
     config = config_in_force(directory)
-    make_missing(config.keys, principals_of(config))
-    let_in(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
-    follower, location = LogFollower(config), place_of(directory)
+    create_missing_keys(config.keys, initial_principals(config))
+    create_and_allow_keys(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
+    follower, location = LogFollower(config), locate_chat(directory)
     map_builder = RoomMapBuilder(follower, config)
     rooms = ProgramScheduleCache(follower, map_builder, ["Biología"])
-    messages = part(
+    messages = build_app(
         SharedChatState(location, rooms, RoomAnnouncer(follower, map_builder, location), SendDeduplicator())
     )
-    parts = [rooms_part.part(config, directory, follower), messages]
-    app, _ = build(parts, UserSessions(config, directory), config.web.hosts)
+    parts = [rooms_part.build_app(config, directory, follower), messages]
+    app, _ = build_asgi_app(parts, UserSessions(config, directory), config.web.hosts)
     return Site(app, follower, config.term)
 
 

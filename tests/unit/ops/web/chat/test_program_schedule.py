@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.chat.bootstrap import ChatLocation
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.chat import program_schedule as module
 from ops.web.chat.program_schedule import ProgramScheduleCache, ScheduleDay
 from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
@@ -18,7 +18,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import DAYS, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
@@ -31,7 +31,7 @@ ANA = "operator:ana"
 @pytest.fixture
 def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, LogFollower, ProgramScheduleCache]:
     monkeypatch.setattr(module, "SHARE", 0)
-    config = one_host(tmp_path, cluster_id="campus")
+    config = single_host_config(tmp_path, cluster_id="campus")
     follower, driver = LogFollower(config), Driver(RoomsMachine(Catalog.of(ROOMS)))
     driver.begin_epoch()
     return driver, follower, ProgramScheduleCache(follower, RoomMapBuilder(follower, config), ["Arte"])
@@ -50,7 +50,7 @@ def now(campus: tuple[Driver, LogFollower, ProgramScheduleCache]) -> Callable[[s
     def visible_days(group: str) -> Sequence[ScheduleDay] | None:
         driver, follower, rooms = campus
         follow(driver, follower)
-        schedule = rooms.of(group, texts_of("en"))
+        schedule = rooms.get_schedule(group, get_translations("en"))
         return None if schedule is None else schedule.now
 
     return visible_days
@@ -79,14 +79,16 @@ def test_schedule_starts_with_the_current_class(
     campus: tuple[Driver, LogFollower, ProgramScheduleCache], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     driver, follower, rooms = campus
-    every_day = hours_of([f"{day} 08:00-09:50" for day in DAYS])
-    driver.allocate("t1", 2, 0, fit=Requirements(hours=every_day, group="02", weeks=weeks_of(["1-7"])))
-    driver.allocate("t2", 1, 0, fit=Requirements(hours=hours_of([f"{day} 07:00-08:00" for day in DAYS]), group="01"))
+    every_day = parse_meeting_times([f"{day} 08:00-09:50" for day in DAYS])
+    driver.allocate("t1", 2, 0, fit=Requirements(hours=every_day, group="02", weeks=parse_week_ranges(["1-7"])))
+    driver.allocate(
+        "t2", 1, 0, fit=Requirements(hours=parse_meeting_times([f"{day} 07:00-08:00" for day in DAYS]), group="01")
+    )
     follow(driver, follower)
 
     def days_at(hour: int, minute: int) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
         monkeypatch.setenv("AULARIO_NOW", f"2025-08-04 {hour:02}:{minute:02}")
-        schedule = rooms.of("Sistemas", texts_of("en"))
+        schedule = rooms.get_schedule("Sistemas", get_translations("en"))
         assert schedule is not None
         return schedule.now, schedule.later
 
@@ -103,17 +105,19 @@ def test_each_change_is_announced_in_the_readers_language(
     campus: tuple[Driver, LogFollower, ProgramScheduleCache], tmp_path: Path
 ) -> None:
     driver, follower, _ = campus
-    location = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
-    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, one_host(tmp_path, cluster_id="campus")), location)
+    location = ChatLocation(single_host_config(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
+    announcer = RoomAnnouncer(
+        follower, RoomMapBuilder(follower, single_host_config(tmp_path, cluster_id="campus")), location
+    )
 
     def announcements(language: str = "en") -> Mapping[str, str]:
         """Return the latest announcement for each group."""
         follow(driver, follower)
         [event] = follower.log.events(types=ANNOUNCED_TYPES, limit=1)
-        return announcer._messages(event, texts_of(language))
+        return announcer._announcements_by_group(event, get_translations(language))
 
     for group, hours in (("01", "MO 08:00-09:50"), ("02", "TU 08:00-09:50"), ("03", "WE 08:00-09:50")):
-        driver.allocate(group, 1, 0, fit=Requirements(hours=hours_of([hours]), group=group))
+        driver.allocate(group, 1, 0, fit=Requirements(hours=parse_meeting_times([hours]), group=group))
     assert announcements() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
     assert announcements("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
     driver.allocate("t2", 1, 1, program_id=2, program="Arte")
@@ -144,4 +148,4 @@ def test_each_change_is_announced_in_the_readers_language(
             "In term 2026-1:\nSistemas 01 has A1, Mon 8:00–9:50",
         ),
     ):
-        assert announcer.in_language(earlier, "en") == in_english
+        assert announcer.translate_announcement(earlier, "en") == in_english

@@ -7,13 +7,13 @@ from html import unescape
 
 import pytest
 
-from ops.cluster.sign_in_codes import new_code
-from ops.text.translations import texts_of
+from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.text.translations import get_translations
 from ops.web.authentication import UserSessions
 from ops.web.rooms.views.booking_form import FIELDS, BookingForm
 from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import OwningFaculty, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
 from tests.unit.ops.rooms.test_meeting_changes import select
@@ -38,7 +38,7 @@ def site(campus, tmp_path):
 
 def panel(campus, day="2027-03-15", step=""):
     history = RequestHistory.of(campus.batches)
-    [row] = history.rows_with("course")
+    [row] = history.rows_with_id("course")
     return f"/reunion{step}?solicitud={history.decided[row]}&fecha={day}&hora=08:00"
 
 
@@ -67,7 +67,7 @@ def test_form_lists_and_counts_the_rooms_that_are_free_for_everything_entered(ca
 
 
 def test_form_suggests_the_nearest_times_if_no_room_is_free(campus, site):
-    campus.book("large", hours=hours_of(["MO 09:30-12:05"]), seats=60)
+    campus.book("large", hours=parse_meeting_times(["MO 09:30-12:05"]), seats=60)
     assert re.findall(r'name="sugerida" value="([^"]+)"', site.get(f"{FORM}&personas=50")) == [
         "07:30-09:30",
         "09:00-09:30",
@@ -87,7 +87,7 @@ def test_form_suggests_the_nearest_times_if_no_room_is_free(campus, site):
 def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetition, days):
     values = dict.fromkeys(FIELDS, "") | {"titulo": "Defense", "contacto": "Ana", "aula": "a3", "personas": "5"}
     values |= {"fecha": "2027-03-09", "desde": "23:00", "hasta": "00:00", "repetir": repetition, "ultimo": "2027-03-30"}
-    form = BookingForm(values, 1, Availability.of(RequestHistory.of(campus.batches), TERM), texts_of("en"))
+    form = BookingForm(values, 1, Availability.of(RequestHistory.of(campus.batches), TERM), get_translations("en"))
     assert not form.errors
     request = form.request(TERM)
     options = {"fit": request.fit, "planned": request.planned, "planned_only": request.planned_only}
@@ -187,7 +187,7 @@ def test_move_offers_the_rooms_that_are_free_for_the_selected_meetings(campus, s
 
 
 def test_new_time_asks_for_a_room_if_the_own_room_is_taken(campus, site):
-    campus.book("other", hours=hours_of(["MO 10:00-11:00"]), seats=15)
+    campus.book("other", hours=parse_meeting_times(["MO 10:00-11:00"]), seats=15)
     html = site.get(panel(campus, step="/horario") + "&vista=1&desde=09:00&hasta=11:00")
     assert "A1 is not free at the new time" in html
     assert offered(html) == ["A2", "A3"]
@@ -223,7 +223,7 @@ def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(ca
 @pytest.mark.parametrize(("person", "offers_changes"), [("faculty:1", True), ("program:1/*", False)])
 def test_changes_are_offered_only_with_the_key_of_the_faculty(campus, site, person, offers_changes):
     campus.move("course", "A1", "A2", on("2027-03-29"))
-    code = new_code(site.directory, person)
+    code = create_sign_in_code(site.directory, person)
     site.headers["cookie"] = f"aulario-http={UserSessions(site.config, site.directory).sign_in(code)}"
     text = site.text(panel(campus))
     assert ("Cancel meeting" in text, "Undo" in text) == (offers_changes, offers_changes)

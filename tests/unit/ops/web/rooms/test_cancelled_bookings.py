@@ -35,14 +35,14 @@ def test_allocations_and_the_export_agree(campus, sequel):
     SEQUELS[sequel](campus)
     history, exporter, from_export = RequestHistory.of(campus.batches), EventExporter(), AllocationsFromExport()
     for batch in campus.batches:
-        for event in exporter.feed(batch):
-            from_export.take(event)
+        for event in exporter.export_batch(batch):
+            from_export.apply_event(event)
     [allocation] = AllocationHistory(history).all()
     is_restored = sequel == "undo"
     assert (allocation.state, allocation.ended_by) == (("confirmed", None) if is_restored else ("released", OPERATOR))
     assert list(from_export.all()) == [allocation]
-    assert len(list(AllocationFilter(None, None, None, None, False).allocations(history))) == is_restored
-    assert AllocationHistory(history).use()[TERM].allocations == is_restored
+    assert len(list(AllocationFilter(None, None, None, None, False).select_allocations(history))) == is_restored
+    assert AllocationHistory(history).term_summaries()[TERM].allocations == is_restored
 
 
 @pytest.mark.parametrize("sequel", ["nothing", "undo"])

@@ -9,9 +9,9 @@ import pytest
 
 from es.log.base import EMPTY
 from es.log.chain_rules import head_of
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.log.subprocess_reader import SubprocessIterator
-from ops.web.rooms.actions.dry_runs import read_state
+from ops.web.rooms.actions.dry_runs import read_committed_state
 from tests.unit.ops.web.rooms.test_log_follower import a_history, store
 
 COMMITTED = a_history("first").batches
@@ -20,7 +20,7 @@ LATER = a_history("first", "second").batches[len(COMMITTED) :]
 
 @pytest.fixture
 def config(tmp_path):
-    config = one_host(tmp_path, cluster_id="campus", faculties=1)
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     store(config, "b", COMMITTED)
     store(config, "b", LATER, is_committed=False)
     return config
@@ -29,14 +29,14 @@ def config(tmp_path):
 def test_state_includes_the_read_model_even_if_another_log_has_diverged(config):
     store(config, "a", COMMITTED)
     store(config, "a", [a_history("first", "lost").batches[len(COMMITTED)]], is_committed=False)
-    assert read_state(config, EMPTY).seq == COMMITTED[-1].last_seq
-    assert read_state(config, head_of(LATER[-1])).seq == LATER[-1].last_seq
+    assert read_committed_state(config, EMPTY).seq == COMMITTED[-1].last_seq
+    assert read_committed_state(config, head_of(LATER[-1])).seq == LATER[-1].last_seq
 
 
 def test_state_includes_events_after_the_commit_point_only_if_every_server_has_them(config):
-    assert read_state(config, EMPTY).seq == COMMITTED[-1].last_seq
+    assert read_committed_state(config, EMPTY).seq == COMMITTED[-1].last_seq
     store(config, "a", [*COMMITTED, *LATER], is_committed=False)
-    assert read_state(config, EMPTY).seq == LATER[-1].last_seq
+    assert read_committed_state(config, EMPTY).seq == LATER[-1].last_seq
 
 
 def test_a_detached_child_of_a_thread_does_not_keep_a_connection_open(tmp_path):

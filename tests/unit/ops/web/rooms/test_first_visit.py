@@ -11,12 +11,12 @@ import pytest
 from nodes.imports.files.diagnostics import WARNINGS
 from nodes.imports.requests import read_requests
 from nodes.imports.rooms import read_rooms
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages.first_steps import TRIAL_REQUESTS_MAX
 from projections.rooms.commands import CloseTerm, OpenTerm
 from projections.rooms.domain.catalog import default_catalog
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -53,7 +53,7 @@ def remaining_steps(site):
 
 
 def sign_in_as_coordinator(site):
-    code = new_code(site.directory, "faculty:1\nprogram:1/*")
+    code = create_sign_in_code(site.directory, "faculty:1\nprogram:1/*")
     site.headers["cookie"] = f"aulario-http={UserSessions(site.config, site.directory).sign_in(code)}"
 
 
@@ -63,11 +63,11 @@ def test_each_step_stays_until_it_is_done(campus, site):
     assert remaining_steps(site) == ALL_STEPS
     campus.set_dates(TERM, *DATES)
     assert remaining_steps(site) == ["Import rooms", "Import courses"]
-    campus.do(OpenTerm("open", TERM, tuple(ROOMS.offered), OPERATOR))
+    campus.do(OpenTerm("open", TERM, tuple(ROOMS.current_rooms), OPERATOR))
     campus.book("second trial")
     assert remaining_steps(site) == ["Import courses"]
     assert "Next step: Import courses" in site.text("/aulas")
-    campus.book("imported", origin=Origin.of(Requirements(hours=MONDAY)).stored())
+    campus.book("imported", origin=Origin.of(Requirements(hours=MONDAY)).to_stored())
     assert remaining_steps(site) == []
     assert "Next step" not in site.text("/aulas")
 
@@ -105,7 +105,7 @@ def test_example_files_import_without_warnings_and_every_section_gets_a_room(
     assert not [note for note in (*rooms.notes, *courses.notes) if note.code in WARNINGS]
     assert course in {request.program for request in courses.requests}
 
-    campus.do(OpenTerm("open", TERM, tuple(rooms.catalog.offered), OPERATOR))
+    campus.do(OpenTerm("open", TERM, tuple(rooms.catalog.current_rooms), OPERATOR))
     for request in courses.requests:
         campus.reserve(
             request.transaction_id, request.classrooms, request.labs, term=TERM, fit=request.fit, accept=True
@@ -118,7 +118,7 @@ def test_rooms_opens_with_the_day_grid_until_rooms_are_requested_for_the_whole_w
     assert 'class="day-grid' in site.get("/aulas")
     campus.reserve("all week", 1, 0, term=TERM, accept=True)
     assert 'id="plan"' in site.get("/aulas")
-    campus.book("timed", hours=hours_of(["TU 08:00-10:00"]))
+    campus.book("timed", hours=parse_meeting_times(["TU 08:00-10:00"]))
     assert 'class="day-grid' in site.get("/aulas")
 
 

@@ -11,10 +11,10 @@ from nodes.rooms import wire
 from nodes.rooms.faculty.effects import AnswerProgram
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.fields import check_unknown
-from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
+from nodes.rooms.wire.schema import InvalidMessage, Res, decode_server_answer, fields_of
 from nodes.transport.encoding import DEPTH_MAX, Encoding
-from ops.text.refusals import in_words
-from ops.text.translations import texts_of
+from ops.text.refusals import translate_refusal
+from ops.text.translations import get_translations
 from projections.rooms.commands import (
     Change,
     Correct,
@@ -25,7 +25,7 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.nodes.rooms.faculty.test_core import Faculty, only
@@ -35,9 +35,9 @@ from tests.unit.rooms.driver import Driver, request
 
 REPOSITORY = next(path for path in Path(__file__).parents if (path / "pyproject.toml").exists())
 TERM, ANA = "2025-2", "operator:ana"
-SPANISH = texts_of("es")
+SPANISH = get_translations("es")
 ROOMS = Room("A1", "classroom", "A", 60, ("piano",)), Room("A2", "classroom", "A", 40, ("proyector",))
-MONDAY = Requirements(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"]))
+MONDAY = Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]), weeks=parse_week_ranges(["1-7"]))
 NEW_FIELDS = {"motivo", "valores"}
 
 
@@ -86,7 +86,7 @@ def allocated(program="Medicina", rooms=ROOMS):
 
 
 def reply(driver, command):
-    return wire.res_of(driver.do(command), None)
+    return wire.result_message(driver.do(command), None)
 
 
 def received(payload):
@@ -100,16 +100,16 @@ def test_a_refusal_is_translated_from_its_code_and_values_whatever_its_text(comm
     fields = json.loads(wire.encode(reply(allocated(), command), Encoding.JSON))
     assert (fields["motivo"], fields["valores"]) == (code, values)
     reworded = received(json.dumps(fields | {"reason": "reworded"}).encode())
-    assert in_words(reworded.reason, SPANISH) == spanish
-    assert in_words(reworded.reason, texts_of("en")) == "reworded"
+    assert translate_refusal(reworded.reason, SPANISH) == spanish
+    assert translate_refusal(reworded.reason, get_translations("en")) == "reworded"
 
 
 @each_refusal
 def test_a_reply_without_the_new_fields_is_translated_from_its_text(command, code, values, spanish):
     fields = fields_of(reply(allocated(), command))
-    old = server_answer({name: value for name, value in fields.items() if name not in NEW_FIELDS})
+    old = decode_server_answer({name: value for name, value in fields.items() if name not in NEW_FIELDS})
     assert type(old.reason) is str
-    assert in_words(old.reason, SPANISH) == spanish
+    assert translate_refusal(old.reason, SPANISH) == spanish
 
 
 @each_refusal
@@ -127,7 +127,7 @@ def test_a_repeated_request_gets_the_same_reply_even_from_a_restored_snapshot(co
 @each_refusal
 @pytest.mark.parametrize("encoding", Encoding)
 def test_a_worker_process_encodes_the_code_and_values(encoding, command, code, values, spanish):
-    job = worker_protocol.unpack(worker_protocol.pack([worker_protocol.tagged(reply(allocated(), command))]))
+    job = worker_protocol.unpack(worker_protocol.pack([worker_protocol.to_tagged_tuple(reply(allocated(), command))]))
     reason = received(worker_protocol.encode_job(encoding.value, job)).reason
     assert (reason.code, reason.values) == (code, values)
 
@@ -141,7 +141,9 @@ def refused_dates():
 
 
 def test_refused_term_dates_are_translated():
-    shifted, conflict = (in_words(received(wire.encode(res, Encoding.JSON)).reason, SPANISH) for res in refused_dates())
+    shifted, conflict = (
+        translate_refusal(received(wire.encode(res, Encoding.JSON)).reason, SPANISH) for res in refused_dates()
+    )
     assert "la reserva de Exam del 2026-09-07" in shifted
     assert conflict == "Exam y Algebra usarían A-1 a la vez el 2026-09-07 a las 09:00."
 
@@ -157,7 +159,7 @@ def refused_by_other_bookings():
 
 
 def test_refusals_that_name_other_bookings_are_translated():
-    other_term, dropped = (in_words(res.reason, SPANISH) for res in refused_by_other_bookings())
+    other_term, dropped = (translate_refusal(res.reason, SPANISH) for res in refused_by_other_bookings())
     assert all(value in other_term for value in ("A2", "periodo summer", "2027-04-05"))
     assert "exam" in dropped and "2027-04-08" in dropped
 
@@ -181,14 +183,14 @@ def test_faculty_forwards_translatable_refusal_fields_also_for_a_repeated_reques
         faculty.ask()
         [answer] = only(faculty.receive(received(payload)), AnswerProgram)
         assert fields_of(answer.res).keys() >= NEW_FIELDS
-        assert in_words(answer.res.reason, SPANISH) == spanish
+        assert translate_refusal(answer.res.reason, SPANISH) == spanish
 
 
 def test_a_refusal_is_translated_although_its_english_text_is_truncated():
     program = "M" * 200
     res = received(wire.encode(reply(allocated(program), move("weekly", "A1", None)), Encoding.MSGPACK))
     assert res.reason.endswith("…")
-    assert in_words(res.reason, SPANISH) == f"No queda otra aula adecuada para {program} en lugar de A1."
+    assert translate_refusal(res.reason, SPANISH) == f"No queda otra aula adecuada para {program} en lugar de A1."
 
 
 def test_long_label_list_in_a_refusal_is_truncated_to_the_client_limit():
@@ -196,7 +198,7 @@ def test_long_label_list_in_a_refusal_is_truncated_to_the_client_limit():
     rooms = [Room(f"R{number}", "classroom", "A", 30, (label,)) for number, label in enumerate(labels)]
     res = reply(allocated(rooms=rooms), REFUSALS[0][0])
     assert res.reason.values == {"label": "horno", "labels": labels[:20], "more": 280}
-    assert in_words(res.reason, SPANISH).endswith("label-0018, label-0019, ….")
+    assert translate_refusal(res.reason, SPANISH).endswith("label-0018, label-0019, ….")
     check_unknown(fields_of(res), frozenset(), DEPTH_MAX)
 
 
@@ -209,8 +211,8 @@ def test_long_label_list_in_a_refusal_is_truncated_to_the_client_limit():
     ],
 )
 def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
-    res = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {"motivo": code, "valores": values})
-    assert (res.reason, in_words(res.reason, SPANISH)) == ("why", "")
+    res = decode_server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {"motivo": code, "valores": values})
+    assert (res.reason, translate_refusal(res.reason, SPANISH)) == ("why", "")
 
 
 @pytest.mark.parametrize(
@@ -218,6 +220,6 @@ def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
     [("motivo", 7), ("valores", []), ("valores", {"room": "x" * 201}), ("valores", {"hours": [1]}), ("reason", 7)],
 )
 def test_error_names_the_malformed_field_of_a_refusal(field, value):
-    decoded = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
+    decoded = decode_server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
     assert isinstance(decoded, InvalidMessage)
     assert decoded.field == field

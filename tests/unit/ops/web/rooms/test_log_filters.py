@@ -7,9 +7,9 @@ from datetime import timedelta
 
 import pytest
 
-from ops.terminal.time_zone import local
+from ops.terminal.time_zone import local_datetime
 from projections.rooms.commands import Release
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, Campus, on
 
@@ -20,7 +20,9 @@ def site(tmp_path):
     campus = Campus()
     steps = {
         "algebra": lambda: campus.book("algebra", seats=15),  # Mondays in A1
-        "choir": lambda: campus.book("choir", hours=hours_of(["TU 08:00-10:00"]), seats=50),  # Tuesdays in A3
+        "choir": lambda: campus.book(
+            "choir", hours=parse_meeting_times(["TU 08:00-10:00"]), seats=50
+        ),  # Tuesdays in A3
         "move": lambda: campus.move("algebra", "A1", "A2", on("2027-03-15")),
         "cancel": lambda: campus.amend("algebra", on("2027-03-29"), cancels=True),
         "enrollment": lambda: campus.amend("choir", FROM_TODAY, seats=55),
@@ -67,7 +69,7 @@ def test_filter_lists_the_events_that_affected_the_room_or_date(site, query, ste
 
 
 def test_recording_date_selects_by_the_time_of_the_event(site):
-    day = local(site.campus.batches[-1].ts_us).date()
+    day = local_datetime(site.campus.batches[-1].ts_us).date()
     assert listed_events(site, f"registrado={day}") == listed_events(site, "") != set()
     for days in (-1, 1):
         assert listed_events(site, f"registrado={day + timedelta(days)}") == set()

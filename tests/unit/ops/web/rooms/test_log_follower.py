@@ -16,7 +16,7 @@ import pytest
 from es.codec import Batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
 from ops.log.update_stream import PORTION_BATCHES
@@ -37,7 +37,7 @@ def retried_soon(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def config(tmp_path: Path) -> ClusterConfig:
-    return one_host(tmp_path, cluster_id="campus", faculties=1)
+    return single_host_config(tmp_path, cluster_id="campus", faculties=1)
 
 
 def a_history(*transactions: str) -> Driver:
@@ -87,15 +87,15 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
             before = len(driver.batches)
             driver.allocate("second", 1, 0)
             store(config, "b", driver.batches[2:])
-            await until(lambda: follower.requests.with_id("second"))
+            await until(lambda: follower.requests.find_by_id("second"))
             store(config, "a", driver.batches[before:])
             await until(lambda: follower.freshness().seq == driver.batches[-1].last_seq)
             assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
             assert follower.freshness()[2:] == (driver.batches[-1].last_seq,) * 2 + (None, {})
             assert changes[-1].terms == {"2025-2"}
-            assert follower.requests.with_id("second")[0].number in changes[-1].requests
-            assert await follower.hash_of(driver.batches[-1].last_seq) == driver.batches[-1].hash.hex()
-            assert await follower.hash_of(driver.batches[-1].last_seq + 1) is None
+            assert follower.requests.find_by_id("second")[0].number in changes[-1].requests
+            assert await follower.batch_hash_at(driver.batches[-1].last_seq) == driver.batches[-1].hash.hex()
+            assert await follower.batch_hash_at(driver.batches[-1].last_seq + 1) is None
 
     asyncio.run(test())
 
@@ -112,12 +112,12 @@ def test_a_receipt_makes_its_event_readable_before_the_commit_point_is_stored(co
     async def test() -> None:
         async with following(config) as (follower, _):
             await until(lambda: follower.freshness().is_live)
-            assert not follower.requests.with_id("confirmed")
-            follower.note_receipt(Receipt(confirmed.epoch, confirmed.last_seq, confirmed.hash.hex(), copies=2))
-            follower.note_receipt(Receipt(confirmed.epoch, 1, driver.batches[0].hash.hex(), copies=2))  # of a retry
+            assert not follower.requests.find_by_id("confirmed")
+            follower.record_receipt(Receipt(confirmed.epoch, confirmed.last_seq, confirmed.hash.hex(), copies=2))
+            follower.record_receipt(Receipt(confirmed.epoch, 1, driver.batches[0].hash.hex(), copies=2))  # of a retry
             async with asyncio.timeout(WITHIN_S):
-                while not follower.requests.with_id("confirmed"):
-                    await follower.reads(confirmed.last_seq)
+                while not follower.requests.find_by_id("confirmed"):
+                    await follower.wait_for_seq(confirmed.last_seq)
             assert follower.history.seq == confirmed.last_seq
 
     asyncio.run(test())
@@ -132,7 +132,7 @@ def test_waiting_is_not_blocked_by_a_log_that_has_no_reader(
 
     async def test() -> None:
         async with following(config) as (follower, _):
-            follower.note_receipt(Receipt(1, 1, "0" * 64, copies=2))
+            follower.record_receipt(Receipt(1, 1, "0" * 64, copies=2))
             await follower.wait_until(lambda: next(wakeups, None) is None)
 
     asyncio.run(test())
@@ -174,12 +174,12 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
 
     async def test() -> None:
         async with following(config) as (follower, changes):
-            assert follower.requests.with_id("first")
+            assert follower.requests.find_by_id("first")
             before = len(driver.batches)
             driver.allocate("second", 1, 0)
             store(config, "a", driver.batches[before:])
-            await until(lambda: follower.requests.with_id("second"))
-            assert changes[0].requests == {follower.requests.with_id("second")[0].number}
+            await until(lambda: follower.requests.find_by_id("second"))
+            assert changes[0].requests == {follower.requests.find_by_id("second")[0].number}
 
     asyncio.run(test())
 
@@ -201,7 +201,7 @@ def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: Clust
             assert follower.freshness().troubles == {}
             driver.allocate("second", 1, 0)
             store(config, "a", driver.batches[-2:])
-            await until(lambda: follower.requests.with_id("second"))
+            await until(lambda: follower.requests.find_by_id("second"))
 
     asyncio.run(test())
 

@@ -20,12 +20,12 @@ def verify_logs(directory: Path) -> LogVerification:
     async def prove() -> LogVerification:
         verifier, done = LogVerifier(config_in_force(directory)), asyncio.Event()
         verifier.start(done.set)
-        verifier.renew()
-        verifier.renew()  # a verification is already running
+        verifier.verify_if_stale()
+        verifier.verify_if_stale()  # a verification is already running
         await done.wait()
-        worst = verifier.worst()
+        worst = verifier.worst_result()
         assert worst is not None
-        assert not verifier.is_proving
+        assert not verifier.is_verifying
         return worst
 
     return asyncio.run(prove())

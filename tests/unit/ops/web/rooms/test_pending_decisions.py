@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from nodes.rooms.principals import principal
-from ops.text.translations import texts_of
+from ops.text.translations import get_translations
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.live.overviews import OverviewCache
-from ops.web.rooms.pages.pending_decisions import decision_groups, own_faculties
+from ops.web.rooms.pages.pending_decisions import pending_decision_groups, user_faculty_ids
 from projections.rooms.commands import Amendment
 from projections.rooms.queries.overview import overview_of
 from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, TWO_WEEKS, Campus, october
@@ -30,7 +30,10 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
     campus.close("A-2", campus.query.calendar.periods(october(12), october(15)))
     person = SignedInUser(None, "", (principal(who),))
     overview = overview_of(campus.history, TERM, october(13))
-    rows = [group.rows[0] for group in decision_groups(overview, person, own_faculties(person), "", 1, texts_of("en"))]
+    rows = [
+        group.rows[0]
+        for group in pending_decision_groups(overview, person, user_faculty_ids(person), "", 1, get_translations("en"))
+    ]
     assert [row.action for row in rows] == actions
     if who == "operator:ana":
         assert [row.detail for row in rows] == [
@@ -45,7 +48,7 @@ def test_refreshes_share_an_overview_within_a_frame_but_an_opened_page_is_curren
     campus = Campus(30, 30, 30)
     campus.book("Algebra", *MO_WE)
     history = campus.history
-    cache = OverviewCache(history, one_host(tmp_path, cluster_id="campus"))
+    cache = OverviewCache(history, single_host_config(tmp_path, cluster_id="campus"))
 
     def book(name, hours=MO_WE):
         campus.book(name, *hours)

@@ -7,15 +7,15 @@ import re
 
 import pytest
 
-from ops.log.event_summaries import row
+from ops.log.event_summaries import event_row
 from ops.rooms.allocation_output import print_allocations, print_changes
-from ops.rooms.explain import _fields, _find, _lines
+from ops.rooms.explain import _explanation_json_fields, _explanation_lines, _find_and_explain
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.time_zone import today
 from projections.rooms.commands import Release
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, PROXY, TOKEN, Attribution
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.export import EventExporter
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
 from tests.unit.rooms.attributed_campus import AttributedCampus
@@ -30,7 +30,7 @@ def campus():
     campus = AttributedCampus()
     with campus.acting_as(SIS):
         campus.book("algebra", seats=15)
-    campus.book("choir", hours=hours_of(["TU 08:00-10:00"]))
+    campus.book("choir", hours=parse_meeting_times(["TU 08:00-10:00"]))
     with campus.acting_as(OLGA):
         campus.move("algebra", "A1", "A2", FROM_TODAY)
     with campus.acting_as(ROOT):
@@ -73,16 +73,21 @@ def test_log_page_filters_by_person(site, name, types):
 
 
 def test_request_page_explain_and_api_name_the_people(campus, site):
-    [explanation] = _find(campus.history(), "algebra", today()).explained
-    for text in (site.text(f"/solicitudes/{explanation.lifecycle.number}"), " ".join(_lines(explanation))):
+    [explanation] = _find_and_explain(campus.history(), "algebra", today()).explained
+    for text in (site.text(f"/solicitudes/{explanation.lifecycle.number}"), " ".join(_explanation_lines(explanation))):
         assert all(name in text for name in ("Token sis", "Olga Núñez", "<root> (command line)"))
-    assert [person["name"] for person in _fields(explanation)["people"]] == ["sis", "sis", "Olga Núñez", "<root>"]
+    assert [person["name"] for person in _explanation_json_fields(explanation)["people"]] == [
+        "sis",
+        "sis",
+        "Olga Núñez",
+        "<root>",
+    ]
     assert [request.get("person") for request in site.api("/requests")["requests"]] == [None, "sis"]
 
 
 def test_export_adds_the_attribution_and_keeps_the_actor(campus):
     exporter, row_exporter = EventExporter(), EventExporter()
-    exported = [event for batch in campus.batches for event in exporter.feed(batch)]
+    exported = [event for batch in campus.batches for event in exporter.export_batch(batch)]
     bodies = [json.loads(fields[-1]) for batch in campus.batches for fields in row_exporter.rows(batch, json.dumps)]
     assert bodies == json.loads(json.dumps([event["body"] for event in exported]))
     attributed = [event for event in exported if "attribution" in event["body"]]
@@ -92,7 +97,7 @@ def test_export_adds_the_attribution_and_keeps_the_actor(campus):
         ("Corrected", OPERATOR, {"name": "Olga Núñez", "via": "proxy"}),
         ("Released", OPERATOR, {"name": "<root>", "via": "command"}),
     ]
-    assert row(attributed[2])["what"].startswith("by Olga Núñez ")
+    assert event_row(attributed[2])["what"].startswith("by Olga Núñez ")
 
 
 def test_listings_name_and_select_people(campus, capsys):
@@ -102,7 +107,7 @@ def test_listings_name_and_select_people(campus, capsys):
     [allocation] = map(json.loads, capsys.readouterr().out.splitlines())
     assert (allocation["person"], allocation["ended_by_person"], allocation["ended_by"]) == ("sis", "<root>", OPERATOR)
     # Her move is listed although the booking's net change is none.
-    print_changes(history, list(selected._replace(include_ended=False).changes(history, 0)), "json")
+    print_changes(history, list(selected._replace(include_ended=False).select_changes(history, 0)), "json")
     [change] = map(json.loads, capsys.readouterr().out.splitlines())
     assert (change["change"], change["changed_by_person"]) == ("moved", "Olga Núñez")
     with pytest.raises(CommandExit, match="names no person or token Olga"):

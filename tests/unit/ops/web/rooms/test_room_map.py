@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from nodes.config.cluster import one_host
+from nodes.config.cluster import single_host_config
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CloseTerm
@@ -15,7 +15,7 @@ from tests.unit.rooms.driver import Driver
 
 
 def test_default_term_is_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
-    config = replace(one_host(tmp_path, cluster_id="campus"), term="2026-1")
+    config = replace(single_host_config(tmp_path, cluster_id="campus"), term="2026-1")
     follower, driver = LogFollower(config), Driver(RoomsMachine(default_catalog()))
     map_builder = RoomMapBuilder(follower, config)
 

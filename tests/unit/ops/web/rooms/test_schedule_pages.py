@@ -9,13 +9,13 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 
-from ops.cluster.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.rooms.services.correction_effects import exact_amendment
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages import day as day_module
 from projections.rooms.commands import CloseTerm, PlacementChange, Release
 from projections.rooms.domain.catalog import Catalog, Room
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.queries.placements import PlacementQuery
@@ -39,7 +39,7 @@ def site(campus, tmp_path):
 
 
 def site_with_rooms(rooms, monkeypatch, tmp_path):
-    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.listed(rooms))
+    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.in_given_order(rooms))
     return Site(Campus(), tmp_path)
 
 
@@ -76,12 +76,12 @@ def test_rooms_opens_with_the_grid_only_if_the_term_has_meeting_times(tmp_path):
 
 
 def test_grid_agrees_with_the_list_of_meetings_on_every_date(campus, site):
-    campus.book("botany", hours=hours_of(["MO 09:00-11:00", "TH 14:00-15:15"]), first="2027-03-01")
+    campus.book("botany", hours=parse_meeting_times(["MO 09:00-11:00", "TH 14:00-15:15"]), first="2027-03-01")
     campus.book("exam", hours=(), dates=(("2027-03-22", 480, 600),))
     campus.move("algebra", "A1", "A3", on(MONDAY))
     campus.amend("botany", on("2027-03-18"), dates=(("2027-03-19", 600, 675),))
     campus.amend("botany", on("2027-03-29"), cancels=True)
-    campus.book("ended", hours=hours_of(["TU 08:00-09:00"]))
+    campus.book("ended", hours=parse_meeting_times(["TU 08:00-09:00"]))
     campus.do(Release("ended", 1, OPERATOR, "ended", since=TODAY))
     site.read_log()
     query, total = PlacementQuery(site.follower.history, TERM), 0
@@ -114,8 +114,8 @@ def test_kinds_of_entries_differ_in_more_than_color(campus, site):
 
 
 def test_free_slots_offer_an_hour_and_never_overlap_a_meeting(campus, site):
-    campus.book("botany", hours=hours_of(["MO 10:55-13:30"]), seats=15)
-    campus.book("zoology", hours=hours_of(["MO 14:15-16:45"]), seats=15)
+    campus.book("botany", hours=parse_meeting_times(["MO 10:55-13:30"]), seats=15)
+    campus.book("zoology", hours=parse_meeting_times(["MO 14:15-16:45"]), seats=15)
     url = f"/aulas?fecha={MONDAY}&puestos=12"
     assert offered_times(site, url, "A1") == ["10:00-10:55", "13:30-14:15", "17:00-18:00"]
     assert queries(lines(site, url)["A2"], "/pedir/aula")[0] == {
@@ -134,7 +134,7 @@ def test_past_times_closed_terms_and_readers_get_no_booking_links(campus, site):
     assert offered_times(site, f"/aulas?fecha={TODAY}", "A2")[0] == "09:00-10:00"
     assert offered_times(site, "/aulas?fecha=2027-03-09", "A2") == []
     operator = site.headers["cookie"]
-    reader = UserSessions(site.config, site.directory).sign_in(new_code(site.directory, "auditor:local"))
+    reader = UserSessions(site.config, site.directory).sign_in(create_sign_in_code(site.directory, "auditor:local"))
     site.headers["cookie"] = f"aulario-http={reader}"
     assert offered_times(site, f"/aulas?fecha={MONDAY}", "A2") == []
     site.headers["cookie"] = operator
@@ -156,8 +156,8 @@ def test_grid_says_that_its_term_is_closed(campus, site, query):
     ("start", "end"), [("07:00", "08:00"), ("09:55", "10:30"), ("10:00", "12:05"), ("13:00", "14:00")]
 )
 def test_free_interval_finds_the_same_rooms_as_the_api(campus, site, start, end):
-    campus.book("botany", hours=hours_of(["MO 12:00-13:00"]), seats=30)
-    campus.correct(closes=("A3",), at=(Period(hours_of(["MO 10:00-11:00"])),))
+    campus.book("botany", hours=parse_meeting_times(["MO 12:00-13:00"]), seats=30)
+    campus.correct(closes=("A3",), at=(Period(parse_meeting_times(["MO 10:00-11:00"])),))
     _, expected = site.free(f"free_at={MONDAY} {start}-{end}")
     url = f"/aulas?fecha={MONDAY}&desde={start}&hasta={end}"
     assert list(lines(site, url)) == expected
@@ -166,7 +166,7 @@ def test_free_interval_finds_the_same_rooms_as_the_api(campus, site, start, end)
 
 
 def test_nearest_free_times_are_offered_if_no_room_is_free(campus, site):
-    campus.book("large", hours=hours_of(["MO 09:00-16:30"]), seats=60)
+    campus.book("large", hours=parse_meeting_times(["MO 09:00-16:30"]), seats=60)
     text = site.text(f"/aulas?fecha={MONDAY}&puestos=60&desde=14:00&hasta=15:00")
     assert "No matching room is free 14:00–15:00" in text
     assert re.findall(r"(\S+) · 1 room", text) == ["8:00–9:00", "16:30–17:30", "17:00–18:00"]
@@ -216,14 +216,14 @@ def test_joined_room_and_its_parts_block_each_other(monkeypatch, tmp_path):
     rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
     site = site_with_rooms([*rooms, Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))], monkeypatch, tmp_path)
     site.campus.book("large", seats=55)
-    site.campus.book("small", hours=hours_of(["MO 10:00-11:00"]), needs=("A1",))
+    site.campus.book("small", hours=parse_meeting_times(["MO 10:00-11:00"]), needs=("A1",))
     assert list(lines(site, f"/aulas?fecha={MONDAY}&desde=09:00")) == []
     assert list(lines(site, f"/aulas?fecha={MONDAY}&desde=10:00")) == ["A2"]
 
 
 def test_grid_and_week_include_an_overlapping_term(campus, site):
     campus.set_dates("summer", "2027-04-05", "2027-05-28")
-    campus.book("botany", term="summer", hours=hours_of(["MO 10:00-12:00"]), seats=15)
+    campus.book("botany", term="summer", hours=parse_meeting_times(["MO 10:00-12:00"]), seats=15)
     assert len(entries(site, "/aulas?fecha=2027-04-05")["A1"]) == 2
     assert "Term summer" in site.text(f"/aulas?periodo={TERM}&fecha=2027-05-03")
     assert len(entries(site, "/aulas/semana?aula=A1&fecha=2027-04-07")["Monday 5"]) == 2
@@ -263,7 +263,7 @@ def test_cancelled_and_rescheduled_meetings_are_told_apart(campus, site):
 def test_cancelled_single_booking_frees_its_room_and_stays_visible(campus, site):
     campus.book("talk", hours=(), dates=(("2027-03-16", 600, 660),), seats=15)
     site.read_log()
-    booked = site.follower.history.wish_of(1).fit
+    booked = site.follower.history.parameters_of(1).fit
     cancelled = without_meetings(booked, PlacementQuery(site.follower.history, TERM).calendar)
     campus.correct(amendments=(exact_amendment((1, "talk"), booked, cancelled),), exact=True)
     assert entries(site, "/aulas?fecha=2027-03-16&desde=10:00")["A1"][0].startswith("changed: Sistemas talk")
@@ -287,7 +287,9 @@ def test_meeting_without_a_room_is_listed_above_the_grid(campus, site):
 
 
 def test_week_of_an_instructor_includes_shared_courses(campus, site):
-    campus.book("botany", hours=hours_of(["TU 10:00-11:00"]), details=(("instructor", "Ruiz, Ana; Noether <i>"),))
+    campus.book(
+        "botany", hours=parse_meeting_times(["TU 10:00-11:00"]), details=(("instructor", "Ruiz, Ana; Noether <i>"),)
+    )
     assert list(entries(site, f"/aulas/semana?docente=Noether <i>&fecha={MONDAY}")) == ["Monday 15", "Tuesday 16"]
     assert list(entries(site, f"/aulas/semana?docente=Ruiz, Ana&fecha={MONDAY}")) == ["Tuesday 16"]
     assert queries(site.get("/aulas/semana?de=ruiz"), "/aulas/semana")[-1]["docente"] == "Ruiz, Ana"

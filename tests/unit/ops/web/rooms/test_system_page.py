@@ -11,11 +11,11 @@ from prometheus_client import CollectorRegistry
 
 from es.codec import BatchBuilder
 from es.replication import events
-from nodes.config.cluster import http_address, one_host
+from nodes.config.cluster import http_address, single_host_config
 from nodes.config.web_interfaces import web_interfaces
 from nodes.process.exporter import HttpExporter
-from ops.lab.scratch_directory import free_base_port
-from ops.text.translations import texts_of
+from ops.lab.scratch_directory import find_free_base_port
+from ops.text.translations import get_translations
 from ops.web.rooms.views.system import latency_cells
 from tests.unit.ops.web import test_dated_views
 from tests.unit.rooms.decisions.test_dated_bookings import Campus
@@ -23,7 +23,9 @@ from tests.unit.rooms.decisions.test_dated_bookings import Campus
 
 @pytest.fixture
 def site(tmp_path, monkeypatch):
-    monkeypatch.setattr(test_dated_views, "one_host", partial(one_host, base_port=free_base_port()))
+    monkeypatch.setattr(
+        test_dated_views, "single_host_config", partial(single_host_config, base_port=find_free_base_port())
+    )
     return test_dated_views.Site(Campus(), tmp_path, faculties=5)
 
 
@@ -74,7 +76,7 @@ def test_a_running_web_interface_is_listed_and_its_requests_are_counted(site):
 
 
 def test_one_request_is_every_percentile_and_is_formatted_for_the_language():
-    assert list(latency_cells({850: 1}, texts_of("es")).values()) == ["1", *["0,85\N{NO-BREAK SPACE}ms"] * 4]
+    assert list(latency_cells({850: 1}, get_translations("es")).values()) == ["1", *["0,85\N{NO-BREAK SPACE}ms"] * 4]
 
 
 def test_the_last_ten_failovers_are_listed_newest_first_without_other_epochs(site):

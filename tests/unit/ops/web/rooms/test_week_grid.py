@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.time_parser import MeetingTimeParser
-from ops.text.meeting_times import hours_in_words, unbroken
-from ops.text.translations import LANGUAGES, texts_of
-from ops.web.rooms.views.week_grid import GridBlock, blocks_of, hours_drawn
+from ops.text.meeting_times import hours_in_words, prevent_line_breaks
+from ops.text.translations import LANGUAGES, get_translations
+from ops.web.rooms.views.week_grid import GridBlock, build_grid_blocks, grid_extent_for
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
 from projections.rooms.queries.timetable import Meeting, TimetableExtent
 
 
@@ -25,7 +25,7 @@ def layout(block: GridBlock) -> tuple[object, ...]:
 
 def test_overlapping_meetings_are_placed_in_lanes() -> None:
     meetings = [meeting(8, 11, "01"), meeting(9, 10, "02"), meeting(10, 12, "03"), meeting(13, 14, "04")]
-    assert [layout(block) for block in blocks_of(meetings, 7 * 60, 15 * 60)] == [
+    assert [layout(block) for block in build_grid_blocks(meetings, 7 * 60, 15 * 60)] == [
         ("7:00–8:00", []),
         ("8:00–12:00", [
             [("8:00–11:00", "01"), ("11:00–12:00", [])],
@@ -38,22 +38,28 @@ def test_overlapping_meetings_are_placed_in_lanes() -> None:
 
 
 def test_whole_week_allocation_fills_the_day() -> None:
-    assert [layout(block) for block in blocks_of([meeting(0, 24, "01", day=None)], 480, 1080)] == [("8:00–18:00", "01")]
+    assert [layout(block) for block in build_grid_blocks([meeting(0, 24, "01", day=None)], 480, 1080)] == [
+        ("8:00–18:00", "01")
+    ]
 
 
 def test_grid_covers_the_default_hours_and_every_meeting() -> None:
-    assert hours_drawn(TimetableExtent(7 * 60 + 30, 1340, 2)) == (7 * 60, 1340, 5)
-    assert hours_drawn(TimetableExtent(9 * 60, 11 * 60, 6)) == (8 * 60, 18 * 60, 6)
+    assert grid_extent_for(TimetableExtent(7 * 60 + 30, 1340, 2)) == (7 * 60, 1340, 5)
+    assert grid_extent_for(TimetableExtent(9 * 60, 11 * 60, 6)) == (8 * 60, 18 * 60, 6)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_formatted_hours_can_be_parsed_again(language: str) -> None:
-    translate = texts_of(language)
+    translate = get_translations(language)
     texts = [f"{day} 08:05-09:50" for day in DAYS]
-    for hours in (*(hours_of([text]) for text in texts), hours_of([*texts, "MO 14:00-24:00"]), hours_of(texts[1:4:2])):
+    for hours in (
+        *(parse_meeting_times([text]) for text in texts),
+        parse_meeting_times([*texts, "MO 14:00-24:00"]),
+        parse_meeting_times(texts[1:4:2]),
+    ):
         words = hours_in_words(hours, translate)
-        for variant in (words, unbroken(words)):
+        for variant in (words, prevent_line_breaks(words)):
             assert MeetingTimeParser([variant]).read(variant) == hours, words
-    assert hours_in_words(hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 14:00-16:00"]), texts_of("es")) == (
-        "Lu Mi 8:00–9:50, Vi 14:00–16:00"
-    )
+    assert hours_in_words(
+        parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50", "FR 14:00-16:00"]), get_translations("es")
+    ) == ("Lu Mi 8:00–9:50, Vi 14:00–16:00")
