@@ -274,11 +274,15 @@ def decode_batch(data: bytes) -> Batch:
     if format_version != FORMAT:
         raise RemoteProtocolError(f"unsupported batch format; expected format {FORMAT}")
     if not (
-        type(epoch) is int and type(first_seq) is int and type(ts_us) is int
-        and epoch >= 0 and first_seq >= 1
-        and type(prev_hash) is bytes and len(prev_hash) == HASH_BYTES
+        type(epoch) is int
+        and type(first_seq) is int
+        and type(ts_us) is int
+        and epoch >= 0
+        and first_seq >= 1
+        and type(prev_hash) is bytes
+        and len(prev_hash) == HASH_BYTES
         and 0 < len(entries) <= BATCH_ENTRIES_MAX
-    ):  # fmt: skip
+    ):
         raise RemoteProtocolError("a field of the batch header is out of range")
     for offset, entry in enumerate(entries):
         if entry.offset != offset or type(entry.type) is not str or type(entry.application) is not str:
@@ -327,9 +331,12 @@ def _has_only_plain_data(entry: LogEntry) -> bool:
     """Return whether the entry's fields have the right types and its body has no float, map or extension type."""
     _, application, type_, version, actor, request_id, body = entry
     if not (
-        type(application) is str and type(type_) is str and type(version) is int and type(actor) is str
+        type(application) is str
+        and type(type_) is str
+        and type(version) is int
+        and type(actor) is str
         and type(request_id) in (str, bytes)
-    ):  # fmt: skip
+    ):
         return False
     stack = [(body,)]  # an explicit stack, because msgpack allows nesting deep enough to overflow recursion
     while stack:

@@ -114,9 +114,11 @@ def is_filename_safe(value: str) -> bool:
 
     It may contain only ASCII letters, digits and `-_.`, and must not start with a dot.
     """
-    return 0 < len(value) <= NAME_CHARS_MAX and not value.startswith(".") and all(
-        character.isascii() and (character.isalnum() or character in "-_.") for character in value
-    )  # fmt: skip
+    return (
+        0 < len(value) <= NAME_CHARS_MAX
+        and not value.startswith(".")
+        and all(character.isascii() and (character.isalnum() or character in "-_.") for character in value)
+    )
 
 
 def normalize_nfc(text: str) -> str:

@@ -102,10 +102,19 @@ def _print_version(context: click.Context, _: click.Parameter, is_requested: boo
         context.exit()
 
 
-@click.group(cls=_RootCommandGroup, lazy={name: verb.place for name, verb in VERBS.items()},
-             context_settings={"help_option_names": ["-h", "--help"]})  # fmt: skip
-@click.option("--version", is_flag=True, expose_value=False, is_eager=True, callback=_print_version,
-              help="Show the version and exit.")  # fmt: skip
+@click.group(
+    cls=_RootCommandGroup,
+    lazy={name: verb.place for name, verb in VERBS.items()},
+    context_settings={"help_option_names": ["-h", "--help"]},
+)
+@click.option(
+    "--version",
+    is_flag=True,
+    expose_value=False,
+    is_eager=True,
+    callback=_print_version,
+    help="Show the version and exit.",
+)
 def cli() -> None:
     """Allocate a university's classrooms and labs on a replicated cluster that never loses a confirmed allocation.
 

@@ -22,9 +22,14 @@ API = "tests/api/"
 
 WAITING = ("tests/acceptance/", API, "tests/links/", "tests/observability/", "tests/process/", "tests/security/")
 COMPUTING = (
-    "tests/web/", "tests/simulation/", "tests/crash/", "tests/packaging/", "tests/property/", "tests/replay/",
+    "tests/web/",
+    "tests/simulation/",
+    "tests/crash/",
+    "tests/packaging/",
+    "tests/property/",
+    "tests/replay/",
     "tests/unit/ops/",
-)  # fmt: skip
+)
 """Folders with long files, the longest first."""
 
 

@@ -480,9 +480,17 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
 
     def open_lmdb(lock: bool) -> lmdb.Environment:
         return lmdb.open(
-            str(path), map_size=map_bytes, max_dbs=2, mode=0o700, readonly=readonly, lock=lock,
-            sync=True, metasync=True, writemap=False, lib_version=0,
-        )  # fmt: skip
+            str(path),
+            map_size=map_bytes,
+            max_dbs=2,
+            mode=0o700,
+            readonly=readonly,
+            lock=lock,
+            sync=True,
+            metasync=True,
+            writemap=False,
+            lib_version=0,
+        )
 
     if not readonly:
         _reserve_lock_file(path)

@@ -165,7 +165,10 @@ def _is_well_formed(signed_checkpoint: SignedCheckpoint) -> bool:
     return (
         all(type(name) is str and 0 < len(name) <= NAME_CHARS_MAX for name in names)
         and all(type(number) is int and 0 <= number < 1 << 63 for number in numbers)
-        and 0 < checkpoint.seq <= SEQ_MAX and checkpoint.epoch <= EPOCH_MAX
-        and type(checkpoint.hash) is bytes and len(checkpoint.hash) == HASH_BYTES
-        and type(signed_checkpoint.signature) is bytes and len(signed_checkpoint.signature) == SIGNATURE_BYTES
-    )  # fmt: skip
+        and 0 < checkpoint.seq <= SEQ_MAX
+        and checkpoint.epoch <= EPOCH_MAX
+        and type(checkpoint.hash) is bytes
+        and len(checkpoint.hash) == HASH_BYTES
+        and type(signed_checkpoint.signature) is bytes
+        and len(signed_checkpoint.signature) == SIGNATURE_BYTES
+    )

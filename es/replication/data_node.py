@@ -23,13 +23,34 @@ from es.replication.metadata_keys import REGISTER as REGISTER
 from es.replication.timing import Timing
 
 NodeWhy: TypeAlias = Literal[
-    "acknowledged a beacon of the future", "acknowledged another chain", "another cluster", "another register",
-    "beacon overtaken", "beacon while stalled", "disk replaced", "epoch not confirmed yet", "epoch not known yet",
-    "fetched batches do not fit", "frame diverges", "frame known", "grant after the primary spoke",
-    "grant not asked for", "malformed", "mismatch of a chain that is no longer ours", "not following",
-    "not for a data node", "not from the primary", "not leading", "outdated", "rolled back", "rolled back no longer",
-    "stale epoch", "stash full", "tail full", "too many members",
-]  # fmt: skip
+    "acknowledged a beacon of the future",
+    "acknowledged another chain",
+    "another cluster",
+    "another register",
+    "beacon overtaken",
+    "beacon while stalled",
+    "disk replaced",
+    "epoch not confirmed yet",
+    "epoch not known yet",
+    "fetched batches do not fit",
+    "frame diverges",
+    "frame known",
+    "grant after the primary spoke",
+    "grant not asked for",
+    "malformed",
+    "mismatch of a chain that is no longer ours",
+    "not following",
+    "not for a data node",
+    "not from the primary",
+    "not leading",
+    "outdated",
+    "rolled back",
+    "rolled back no longer",
+    "stale epoch",
+    "stash full",
+    "tail full",
+    "too many members",
+]
 NODE_WHYS: tuple[NodeWhy, ...] = get_args(NodeWhy)
 """All reasons for which a data node ignores a message. They are used as metric labels."""
 

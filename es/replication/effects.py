@@ -113,9 +113,16 @@ class ApplicationFailed:
 
 
 Effect: TypeAlias = (
-    PersistWrite | PublishFrame | EmitBeacon | SendMessage | SendAnswers | Committed | RoleChanged | Halt
+    PersistWrite
+    | PublishFrame
+    | EmitBeacon
+    | SendMessage
+    | SendAnswers
+    | Committed
+    | RoleChanged
+    | Halt
     | ApplicationFailed
-)  # fmt: skip
+)
 
 
 class Refusal(NamedTuple):

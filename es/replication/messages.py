@@ -291,9 +291,26 @@ class Unregistered(NamedTuple):
 
 
 Message: TypeAlias = (
-    Frame | Beacon | Ack | BeaconAck | Fetch | Batches | Mismatch | RolledBack | Checkpointed | StateDigest
-    | Outdated | Heartbeat | Prevote | Granted | CompareAndSwap | Leaving | Registered | Challenge | Unregistered
-)  # fmt: skip
+    Frame
+    | Beacon
+    | Ack
+    | BeaconAck
+    | Fetch
+    | Batches
+    | Mismatch
+    | RolledBack
+    | Checkpointed
+    | StateDigest
+    | Outdated
+    | Heartbeat
+    | Prevote
+    | Granted
+    | CompareAndSwap
+    | Leaving
+    | Registered
+    | Challenge
+    | Unregistered
+)
 
 _Check: TypeAlias = Callable[[Any], Any]
 _pack = msgpack.Packer(use_bin_type=True).pack

@@ -50,8 +50,10 @@ class Timing:
             lesser_us, greater_us = getattr(self, f"{constraint.lesser}_us"), getattr(self, f"{constraint.greater}_us")
             if not constraint.holds(lesser_us, greater_us):
                 relation = "at most" if constraint.equal_allowed else "less than"
-                raise ValueError(f"{_format_interval(constraint.lesser, lesser_us)} must be {relation} "
-                                 f"{_format_interval(constraint.greater, greater_us)}")  # fmt: skip
+                raise ValueError(
+                    f"{_format_interval(constraint.lesser, lesser_us)} must be {relation} "
+                    f"{_format_interval(constraint.greater, greater_us)}"
+                )
 
     @property
     def heartbeat_us(self) -> int:

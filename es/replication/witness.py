@@ -35,13 +35,22 @@ from es.replication.messages import (
 from es.replication.timing import Timing
 
 WitnessWhy: TypeAlias = Literal[
-    "another cluster", "empty witness", "not for a witness",
-    "prevote for another epoch", "prevote of a node not in sync", "prevote of the primary",
+    "another cluster",
+    "empty witness",
+    "not for a witness",
+    "prevote for another epoch",
+    "prevote of a node not in sync",
+    "prevote of the primary",
     "prevote while the primary lives",
-    "swap of another epoch", "swap of a node not in sync", "swap for another primary",
-    "swap without its primary in sync", "swap that counts in a stranger", "swap while the primary lives",
-    "swap that waited", "answer to another challenge",
-]  # fmt: skip
+    "swap of another epoch",
+    "swap of a node not in sync",
+    "swap for another primary",
+    "swap without its primary in sync",
+    "swap that counts in a stranger",
+    "swap while the primary lives",
+    "swap that waited",
+    "answer to another challenge",
+]
 WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
 """All reasons for which the witness rejects or ignores a message. They are used as metric labels."""
 
@@ -144,12 +153,16 @@ class Witness:
     def _on_prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
         """Permit a takeover if the sender is an in-sync backup and the primary has been silent for `grace_us` (R5)."""
         refusal: WitnessWhy | None = (
-            "prevote for another epoch" if prevote.epoch != register.epoch
-            else "prevote of a node not in sync" if prevote.member not in register.in_sync
-            else "prevote of the primary" if prevote.member == register.primary
-            else "prevote while the primary lives" if self._is_alive(register.primary, now_us)
+            "prevote for another epoch"
+            if prevote.epoch != register.epoch
+            else "prevote of a node not in sync"
+            if prevote.member not in register.in_sync
+            else "prevote of the primary"
+            if prevote.member == register.primary
+            else "prevote while the primary lives"
+            if self._is_alive(register.primary, now_us)
             else None
-        )  # fmt: skip
+        )
         if refusal is not None:
             return self._ignore(refusal)
         return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
@@ -171,15 +184,22 @@ class Witness:
         """
         is_takeover = swap.member != register.primary
         refusal: WitnessWhy | None = (
-            "swap of another epoch" if swap.epoch != register.epoch
-            else "swap of a node not in sync" if swap.member not in register.in_sync
-            else "swap for another primary" if swap.primary != swap.member
-            else "swap without its primary in sync" if swap.primary not in swap.in_sync
-            else "swap that counts in a stranger" if not {peer.node for peer in swap.in_sync} <= self.names
-            else "swap that waited" if not 0 <= now_us - swap.said_us < self.timing.grace_us
-            else "swap while the primary lives" if is_takeover and self._is_alive(register.primary, now_us)
+            "swap of another epoch"
+            if swap.epoch != register.epoch
+            else "swap of a node not in sync"
+            if swap.member not in register.in_sync
+            else "swap for another primary"
+            if swap.primary != swap.member
+            else "swap without its primary in sync"
+            if swap.primary not in swap.in_sync
+            else "swap that counts in a stranger"
+            if not {peer.node for peer in swap.in_sync} <= self.names
+            else "swap that waited"
+            if not 0 <= now_us - swap.said_us < self.timing.grace_us
+            else "swap while the primary lives"
+            if is_takeover and self._is_alive(register.primary, now_us)
             else None
-        )  # fmt: skip
+        )
         if refusal is not None:
             return self._ignore(refusal)
         self.register = Register(

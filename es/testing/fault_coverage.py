@@ -84,9 +84,7 @@ class FaultCoverage(NamedTuple):
     pairs: Counter[tuple[str, str]]
 
     def __add__(self, other: FaultCoverage) -> FaultCoverage:  # type: ignore[override]
-        return FaultCoverage(
-            self.transitions + other.transitions, self.faults + other.faults, self.pairs + other.pairs
-        )  # fmt: skip
+        return FaultCoverage(self.transitions + other.transitions, self.faults + other.faults, self.pairs + other.pairs)
 
     def counts(self) -> dict[str, dict[str, int]]:
         """Return the count of every possible item by name, grouped under `transitions`, `faults` and `pairs`."""

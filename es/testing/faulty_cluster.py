@@ -32,8 +32,11 @@ SOURCES: Final = (REQUESTS, WRITER, BATCHES, BEACONS, REPAIR, FROM_WITNESS)
 """The input sources that a server's event loop drains in turn."""
 
 _SOURCE_OF: dict[type[Message], str] = {
-    Frame: BATCHES, Beacon: BEACONS, Registered: FROM_WITNESS, Granted: FROM_WITNESS
-}  # fmt: skip
+    Frame: BATCHES,
+    Beacon: BEACONS,
+    Registered: FROM_WITNESS,
+    Granted: FROM_WITNESS,
+}
 
 SLOT_US: Final = 25
 TURN_US: Final = SLOT_US * len(SOURCES)
@@ -339,10 +342,12 @@ class FaultyCluster(SimulatedCluster):
         if call in (self._tick_and_reschedule, self._flush):
             return TURN_US
         source = (
-            WRITER if call == self._notify_persisted
-            else REQUESTS if call == self.run_on_node
+            WRITER
+            if call == self._notify_persisted
+            else REQUESTS
+            if call == self.run_on_node
             else _SOURCE_OF.get(type(arguments[1]), REPAIR)
-        )  # fmt: skip
+        )
         slot = iteration.ready.index(source) if source in iteration.ready else len(SOURCES)
         return slot * SLOT_US + self.random_between(1, SLOT_US - 1)
 

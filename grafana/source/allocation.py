@@ -87,23 +87,38 @@ _NO_FACULTY_TILE: Final = "Needs a faculty or web interface"
 
 _OVERVIEW: Final = (
     stat(
-        "Results", "Results returned to programs per second, over the last minute.", REQUEST_RATE,
+        "Results",
+        "Results returned to programs per second, over the last minute.",
+        REQUEST_RATE,
         while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", REQUESTERS),
         no_data=_NO_FACULTY_TILE,
     ),
     stat(
-        "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
+        "Granted",
+        "Share of the results in the selected time that were ACCEPTED.",
+        SHARE,
         _results_in_range(f'{REQUESTERS}, status="ACCEPTED"') + f" / {_results_in_range(REQUESTERS)}",
-        Limit(None, FAIR), Limit(0.8, GOOD), no_data=NO_REQUESTS_TILE,
+        Limit(None, FAIR),
+        Limit(0.8, GOOD),
+        no_data=NO_REQUESTS_TILE,
     ),
     stat(
-        "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
+        "Slow requests",
+        "Share slower than half a second, over the last five minutes. The objective is 1%.",
+        SHARE,
         while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", REQUESTERS),
-        Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data=NO_REQUESTS_TILE,
+        Limit(None, GOOD),
+        Limit(0.01, FAIR),
+        Limit(0.144, BAD),
+        no_data=NO_REQUESTS_TILE,
     ),
     stat(
-        "In progress", "Transactions that faculties and web interfaces have started and not finished.", COUNT,
-        f"sum by (cluster) ({current('aulario_inflight', REQUESTERS)})", Limit(None, GOOD), Limit(5_000, FAIR),
+        "In progress",
+        "Transactions that faculties and web interfaces have started and not finished.",
+        COUNT,
+        f"sum by (cluster) ({current('aulario_inflight', REQUESTERS)})",
+        Limit(None, GOOD),
+        Limit(5_000, FAIR),
         no_data=_NO_FACULTY_TILE,
     ),
     _free_rooms("classroom", "Free classrooms"),
@@ -111,13 +126,17 @@ _OVERVIEW: Final = (
     _free_rooms("lab", "Free labs"),
     _leg("program", "Whole request", "From a request to its result, at the faculty or web interface.", REQUESTERS),
     Panel(
-        "Results by status", "Results returned to programs, per step.", COUNT,
+        "Results by status",
+        "Results returned to programs, per step.",
+        COUNT,
         (Query(f"sum by (cluster, status) ({events('aulario_results_total', REQUESTERS)})", "{{status}}"),),
-        kind=Kind.BARS, ranked=True, colors=STATUS_COLORS,
+        kind=Kind.BARS,
+        ranked=True,
+        colors=STATUS_COLORS,
     ),
     _rooms_by_state("classroom", "Classrooms"),
     _rooms_by_state("lab", "Labs"),
-)  # fmt: skip
+)
 
 _LOAD: Final = Row(
     "Load",
@@ -125,59 +144,79 @@ _LOAD: Final = Row(
         _throughput("Throughput by faculty", "faculty", "{{faculty}} {{name}}", "aulario_faculty_info", width=24),
         _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
         Panel(
-            "Refused requests", "Refused without effect: a queue or quota is full, or the server is not the primary.",
+            "Refused requests",
+            "Refused without effect: a queue or quota is full, or the server is not the primary.",
             REQUEST_RATE,
             (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
-            (Limit(None, GOOD), Limit(10, BAD)), ranked=True,
+            (Limit(None, GOOD), Limit(10, BAD)),
+            ranked=True,
         ),
         Panel(
-            "Repeated requests", "Retries that were answered with the original result.", REQUEST_RATE,
+            "Repeated requests",
+            "Retries that were answered with the original result.",
+            REQUEST_RATE,
             (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "retries"),),
         ),
         Panel(
-            "In flight", "Unanswered requests at faculties and servers; each process's peak in a step.", COUNT,
+            "In flight",
+            "Unanswered requests at faculties and servers; each process's peak in a step.",
+            COUNT,
             (Query(f"sum by (cluster, job) ({peak('aulario_inflight')})", "{{job}}"),),
             (Limit(None, GOOD), Limit(5_000, FAIR)),
         ),
     ),
-)  # fmt: skip
+)
 
 _SHORTAGES: Final = Row(
     "Shortages and limits",
     (
         Panel(
-            "Allocation alerts", "Alerts written to the log, per step.", COUNT,
+            "Allocation alerts",
+            "Alerts written to the log, per step.",
+            COUNT,
             (Query(f"max by (cluster, code) ({events('aulario_alerts_total')})", "{{code}}"),),
-            kind=Kind.BARS, ranked=True,
+            kind=Kind.BARS,
+            ranked=True,
         ),
         Panel(
-            "Mobile labs", "Classrooms lent as labs. They are also counted as classrooms.", COUNT,
+            "Mobile labs",
+            "Classrooms lent as labs. They are also counted as classrooms.",
+            COUNT,
             (Query(_rooms('kind="classroom", state="mobile"'), "{{term}}"),),
-            no_data=_NO_ROOMS, ranked=True,
+            no_data=_NO_ROOMS,
+            ranked=True,
         ),
         Panel(
-            "Limits used", "Highest use of each limit of servers and faculties. At 100% requests are refused.", SHARE,
+            "Limits used",
+            "Highest use of each limit of servers and faculties. At 100% requests are refused.",
+            SHARE,
             (Query(f"max by (cluster, bound) ({peak('aulario_bound_used_ratio')})", "{{bound}}"),),
-            (Limit(None, GOOD), Limit(0.8, FAIR), Limit(1, BAD)), ranked=True,
+            (Limit(None, GOOD), Limit(0.8, FAIR), Limit(1, BAD)),
+            ranked=True,
         ),
         Panel(
-            "Expired holds", "Proposals that no faculty answered in time, per step.", COUNT,
-            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "holds"),), kind=Kind.BARS,
+            "Expired holds",
+            "Proposals that no faculty answered in time, per step.",
+            COUNT,
+            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "holds"),),
+            kind=Kind.BARS,
         ),
     ),
-)  # fmt: skip
+)
 
 _STAGES: Final = Row(
     "Latency between faculty and server",
     (
         _leg("sol_res", "Request to result", "From SOL to RES, at the faculty.", FACULTIES),
         _leg(
-            "sol_res", "Request to result, at the server",
-            "From receiving SOL to sending RES, without a proposal: one round trip, denials and retries.", SERVERS,
+            "sol_res",
+            "Request to result, at the server",
+            "From receiving SOL to sending RES, without a proposal: one round trip, denials and retries.",
+            SERVERS,
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _PROPOSALS: Final = Row(
     "Latency of proposals",
@@ -188,7 +227,7 @@ _PROPOSALS: Final = Row(
         _proposal_leg("ack_res", "Answer to result, at the server", "From receiving ACK to sending RES.", SERVERS),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 ALLOCATION_BOARD: Final = Board(
     "aulario-allocation",

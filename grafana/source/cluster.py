@@ -76,10 +76,15 @@ def _latency(percent: int, window: str) -> str:
 
 def _latency_tile(percent: int, title: str) -> Panel:
     return stat(
-        title, "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
-        SECONDS, _latency(percent, "[5m]"), Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD),
+        title,
+        "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
+        SECONDS,
+        _latency(percent, "[5m]"),
+        Limit(None, GOOD),
+        Limit(0.1, FAIR),
+        Limit(0.5, BAD),
         no_data=NO_REQUESTS_TILE,
-    )  # fmt: skip
+    )
 
 
 def _by_process(title: str, description: str, unit: str, expr: str, *limits: Limit, width: int = 12) -> Panel:
@@ -94,12 +99,21 @@ _WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
 _OVERVIEW: Final = (
     stat(
-        "Primaries", "Servers that report the primary role. There must be exactly one.", COUNT,
-        f"cluster:rsm_primaries:sum{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
+        "Primaries",
+        "Servers that report the primary role. There must be exactly one.",
+        COUNT,
+        f"cluster:rsm_primaries:sum{{{CLUSTER}}}",
+        Limit(None, BAD),
+        Limit(1, GOOD),
+        Limit(2, BAD),
     ),
     stat(
-        "Up-to-date backups", "Backups that respond, are in sync and can take over; 0 without a primary.", COUNT,
-        f"cluster:rsm_backups:up_to_date{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD),
+        "Up-to-date backups",
+        "Backups that respond, are in sync and can take over; 0 without a primary.",
+        COUNT,
+        f"cluster:rsm_backups:up_to_date{{{CLUSTER}}}",
+        Limit(None, BAD),
+        Limit(1, GOOD),
     ),
     _latency_tile(50, "Latency, median"),
     _latency_tile(99, "Latency, p99"),
@@ -109,40 +123,60 @@ _OVERVIEW: Final = (
         "faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
         SECONDS,
         f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
-        Limit(None, GOOD), Limit(3, BAD), no_data=_NO_FAILOVER_TILE,
+        Limit(None, GOOD),
+        Limit(3, BAD),
+        no_data=_NO_FAILOVER_TILE,
     ),
     stat(
-        "Last failover was", "When the most recent failover of the last 15 days happened.", AGO,
-        f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data=_NO_FAILOVER_TILE,
+        "Last failover was",
+        "When the most recent failover of the last 15 days happened.",
+        AGO,
+        f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000",
+        no_data=_NO_FAILOVER_TILE,
     ),
     stat(
-        "Failovers, 24 h", "Times that a backup replaced a failed primary, without planned switchovers.", COUNT,
+        "Failovers, 24 h",
+        "Times that a backup replaced a failed primary, without planned switchovers.",
+        COUNT,
         f"count by (cluster) ({_failover_times('24h')} > time() - 86400)"
         f" or 0 * count by (cluster) (up{{{SERVERS}}} == 1)",
-        Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD),
+        Limit(None, GOOD),
+        Limit(1, FAIR),
+        Limit(5, BAD),
     ),
     stat(
         "Processes down",
         "Did not respond to the last scrape. Lock services are left out, since only one of two runs, and so are web "
-        "interfaces that have never responded.", COUNT,
+        "interfaces that have never responded.",
+        COUNT,
         f'sum by (cluster) (1 - up{{{PROCESSES}, job!~"aulario-(lock|web)"}} or ({_WEB_STATE} == bool -1))',
-        Limit(None, GOOD), Limit(1, BAD),
+        Limit(None, GOOD),
+        Limit(1, BAD),
     ),
     FIRING_ALERTS._replace(width=16),
     Panel(
-        "Latency", "From a program's request to its result, at the faculty. In a messenger: time to publish.", SECONDS,
+        "Latency",
+        "From a program's request to its result, at the faculty. In a messenger: time to publish.",
+        SECONDS,
         tuple(Query(_latency(percent, WINDOW), f"p{percent}") for percent in (50, 95, 99)),
-        kind=Kind.POINTS, no_data=NO_REQUESTS, log_scale=True,
+        kind=Kind.POINTS,
+        no_data=NO_REQUESTS,
+        log_scale=True,
     ),
     Panel(
         "Failed requests",
         "Requests for rooms that were refused (UNAVAILABLE) or timed out (UNKNOWN), per step. Faculties count them, so "
-        "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.", COUNT,
+        "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.",
+        COUNT,
         (Query(f"sum by (cluster, status) ({events('aulario_results_total', _FAILED)})", "{{status}}"),),
-        kind=Kind.BARS, no_data="Appears when Prometheus reaches a faculty", colors=STATUS_COLORS,
+        kind=Kind.BARS,
+        no_data="Appears when Prometheus reaches a faculty",
+        colors=STATUS_COLORS,
     ),
     Panel(
-        "Servers", "The role of each server. A step in which it missed a scrape is shown as down.", COUNT,
+        "Servers",
+        "The role of each server. A step in which it missed a scrape is shown as down.",
+        COUNT,
         (
             Query(
                 f"{down(SERVERS)} or sum by (cluster, instance)"
@@ -152,8 +186,10 @@ _OVERVIEW: Final = (
         ),
         kind=Kind.TIMELINE,
         states={
-            -1: State("down", BAD), 0: State("backup", NEUTRAL),
-            1: State("primary, starting", FAIR), 2: State("primary", GOOD),
+            -1: State("down", BAD),
+            0: State("backup", NEUTRAL),
+            1: State("primary, starting", FAIR),
+            2: State("primary", GOOD),
         },
     ),
     Panel(
@@ -167,10 +203,11 @@ _OVERVIEW: Final = (
             Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
             Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
         ),
-        kind=Kind.TABLE, no_data="Appears when a backup replaces a failed primary",
+        kind=Kind.TABLE,
+        no_data="Appears when a backup replaces a failed primary",
         label_columns={"primary": "Primary", "epoch": "Epoch"},
     ),
-)  # fmt: skip
+)
 
 _REPLICATION: Final = Row(
     "Replication",
@@ -178,14 +215,22 @@ _REPLICATION: Final = Row(
         _by_process(
             "Lag in events",
             "Events that a backup lacks; the peak of each step. If it is down or cut off, this is estimated from the "
-            "last position that it reported.", COUNT, peak("cluster_instance:rsm_replication_lag_events:max"),
+            "last position that it reported.",
+            COUNT,
+            peak("cluster_instance:rsm_replication_lag_events:max"),
         ),
         _by_process(
-            "Lag in time", "How long a backup has lacked events, also while it is down; the peak of each step.",
-            SECONDS, peak("cluster_instance:rsm_replication_lag_seconds:max"), Limit(None, GOOD), Limit(2, BAD),
+            "Lag in time",
+            "How long a backup has lacked events, also while it is down; the peak of each step.",
+            SECONDS,
+            peak("cluster_instance:rsm_replication_lag_seconds:max"),
+            Limit(None, GOOD),
+            Limit(2, BAD),
         ),
         Panel(
-            "Events committed", "Events committed per second.", EVENT_RATE,
+            "Events committed",
+            "Events committed per second.",
+            EVENT_RATE,
             (
                 Query(  # The commit point of a restarted server can be lower, which rate() takes for a counter reset.
                     f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW})"
@@ -212,7 +257,7 @@ _REPLICATION: Final = Row(
             states={0: State("not compared yet", NEUTRAL), 1: State("equal", GOOD), 2: State("different", BAD)},
         ),
     ),
-)  # fmt: skip
+)
 
 _CONNECTIONS: Final = Row(
     "Witness, faculties and web interfaces",
@@ -220,7 +265,8 @@ _CONNECTIONS: Final = Row(
         Panel(
             "Witness and faculties",
             "Whether each responded, and whether each faculty knows a primary. If NATS holds the log: whether each "
-            "server reaches it.", COUNT,
+            "server reaches it.",
+            COUNT,
             (
                 Query(
                     down(f'{CLUSTER}, job="aulario-witness"')
@@ -234,13 +280,15 @@ _CONNECTIONS: Final = Row(
                     _PROCESS,
                 ),
             ),
-            kind=Kind.TIMELINE, height=10,
+            kind=Kind.TIMELINE,
+            height=10,
             states={-1: State("down", BAD), 0: State("no primary", FAIR), 1: State("up", GOOD)},
         ),
         Panel(
             "Faculties without a primary",
             "From a lost primary's last heartbeat until a faculty followed a primary again, for the slowest faculty. "
-            "This includes reconnecting, and also covers switchovers. Outages in the same step are averaged.", SECONDS,
+            "This includes reconnecting, and also covers switchovers. Outages in the same step are averaged.",
+            SECONDS,
             (
                 Query(
                     f"max by (cluster) (rate(aulario_outage_seconds_sum{_WITHOUT_SERVER})"
@@ -248,16 +296,22 @@ _CONNECTIONS: Final = Row(
                     "outage",
                 ),
             ),
-            kind=Kind.POINTS, no_data="Appears after a failover or switchover", height=10,
+            kind=Kind.POINTS,
+            no_data="Appears after a failover or switchover",
+            height=10,
         ),
         Panel(
-            "Web interfaces", "Whether each responded and was level with a primary; the worst state in each step.",
-            COUNT, (Query(f"min_over_time({_WEB_STATE}{WINDOW})", _PROCESS),),
-            kind=Kind.TIMELINE, width=24, no_data="Appears when Prometheus reaches a web interface",
+            "Web interfaces",
+            "Whether each responded and was level with a primary; the worst state in each step.",
+            COUNT,
+            (Query(f"min_over_time({_WEB_STATE}{WINDOW})", _PROCESS),),
+            kind=Kind.TIMELINE,
+            width=24,
+            no_data="Appears when Prometheus reaches a web interface",
             states={-1: State("down", BAD), 0: State("not ready", FAIR), 1: State("ready", GOOD)},
         ),
     ),
-)  # fmt: skip
+)
 
 _EPOCHS: Final = Row(
     "Epochs and switchovers",
@@ -265,10 +319,14 @@ _EPOCHS: Final = Row(
         _by_process(
             "Epoch by process",
             "Increases whenever the primary or the set of in-sync servers changes. A process that stays lower is cut "
-            "off.", COUNT, current("rsm_epoch"),
+            "off.",
+            COUNT,
+            current("rsm_epoch"),
         ),
         Panel(
-            "Planned switchovers", "Times that a primary handed over its role, per step.", COUNT,
+            "Planned switchovers",
+            "Times that a primary handed over its role, per step.",
+            COUNT,
             (
                 Query(
                     "sum by (cluster) (" + events("rsm_failovers_total", f'{CLUSTER}, kind="switchover"') + ")",
@@ -279,73 +337,106 @@ _EPOCHS: Final = Row(
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _COMMITS: Final = Row(
     "Commits",
     (
         Panel(
-            "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
+            "Commit",
+            "From sealing a batch until it is durable on every in-sync server.",
+            SECONDS,
             quantiles("rsm_commit_seconds", CLUSTER),
-            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS, no_data=NO_REQUESTS,
+            (Limit(None, GOOD), Limit(0.3, BAD)),
+            Kind.POINTS,
+            no_data=NO_REQUESTS,
         ),
         Panel(
-            "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
-            SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS, no_data=NO_REQUESTS, ranked=True,
+            "Durable write",
+            "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
+            SECONDS,
+            quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)),
+            Kind.POINTS,
+            no_data=NO_REQUESTS,
+            ranked=True,
         ),
         Panel(
-            "Events in a batch", "Events per fsync; grows with the load.", COUNT,
-            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS, no_data=NO_REQUESTS,
+            "Events in a batch",
+            "Events per fsync; grows with the load.",
+            COUNT,
+            quantiles("rsm_batch_events", CLUSTER),
+            kind=Kind.POINTS,
+            no_data=NO_REQUESTS,
         ),
         Panel(
-            "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
+            "Waiting for a commit",
+            "Age of the oldest uncommitted batch; the peak of each step.",
+            SECONDS,
             (Query(peak("cluster:rsm_commit_waiting_seconds:newest"), "oldest batch"),),
             (Limit(None, GOOD), Limit(2, BAD)),
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _STORAGE: Final = Row(
     "Storage and processes",
     (
         _by_process("Size of the log", "Size of the stored batches.", BYTES, current("rsm_log_bytes"), width=8),
         _by_process(
-            "Free disk", "Free share of the disk that holds the log.", SHARE,
+            "Free disk",
+            "Free share of the disk that holds the log.",
+            SHARE,
             f"{current('rsm_disk_free_bytes')} / rsm_disk_bytes{{{CLUSTER}}}",
-            Limit(None, BAD), Limit(0.05, FAIR), Limit(0.3, GOOD), width=8,
+            Limit(None, BAD),
+            Limit(0.05, FAIR),
+            Limit(0.3, GOOD),
+            width=8,
         )._replace(worst="min"),
         _by_process(
-            "Replay at startup", "How long each server took to rebuild its state from the log.", SECONDS,
-            current("rsm_replay_seconds"), Limit(None, GOOD), Limit(60, FAIR), width=8,
+            "Replay at startup",
+            "How long each server took to rebuild its state from the log.",
+            SECONDS,
+            current("rsm_replay_seconds"),
+            Limit(None, GOOD),
+            Limit(60, FAIR),
+            width=8,
         ),
         MEMORY,
         process_usage(
-            "CPU", "Share of one core used by each process, without a server's workers.", SHARE,
+            "CPU",
+            "Share of one core used by each process, without a server's workers.",
+            SHARE,
             lambda matchers: f"rate(process_cpu_seconds_total{{{matchers}}}{WINDOW})",
         )._replace(limits=(Limit(None, GOOD), Limit(0.9, FAIR))),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _REFUSED: Final = Row(
     "Refused and ignored",
     (
         Panel(
-            "Refused peers", "Peers without a valid key or with the wrong role, per step, by socket and reason.", COUNT,
+            "Refused peers",
+            "Peers without a valid key or with the wrong role, per step, by socket and reason.",
+            COUNT,
             (
                 Query(
                     f"sum by (cluster, instance, socket, reason) ({events('rsm_auth_refused_total')}) > 0",
                     "{{instance}} {{socket}}: {{reason}}",
                 ),
             ),
-            kind=Kind.BARS, width=24, no_data="Appears when a process refuses a peer's key", ranked=True,
+            kind=Kind.BARS,
+            width=24,
+            no_data="Appears when a process refuses a peer's key",
+            ranked=True,
         ),
         IGNORED_MESSAGES,
         Panel(
             "Stale epochs and log mismatches",
-            "A few messages from an old epoch are normal at a role change. Log mismatches must stay at 0.", COUNT,
+            "A few messages from an old epoch are normal at a role change. Log mismatches must stay at 0.",
+            COUNT,
             (
                 Query(f"sum by (cluster, instance) ({events('rsm_stale_epoch_total')})", "{{instance}} stale epoch"),
                 Query(f"sum by (cluster, instance) ({peak('rsm_digest_mismatch_total')})", "{{instance}} log mismatch"),
@@ -354,7 +445,7 @@ _REFUSED: Final = Row(
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 CLUSTER_BOARD: Final = Board(
     "aulario-cluster",

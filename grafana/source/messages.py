@@ -30,32 +30,55 @@ _STORED: Final = f"cluster_instance:chat_messages:last{{{CLUSTER}}}"
 
 _OVERVIEW: Final = (
     stat(
-        "Primaries", "There must be exactly one. Users need it to sign in and to receive messages.", COUNT,
-        f"cluster:rsm_primaries:sum{{{CLUSTER}}}", Limit(None, BAD), Limit(1, GOOD), Limit(2, BAD),
+        "Primaries",
+        "There must be exactly one. Users need it to sign in and to receive messages.",
+        COUNT,
+        f"cluster:rsm_primaries:sum{{{CLUSTER}}}",
+        Limit(None, BAD),
+        Limit(1, GOOD),
+        Limit(2, BAD),
     ),
     stat(
-        "Lock services", "Lock services registered with the binder. Sending needs one.", COUNT,
-        f"max by (cluster) ({current('chat_lock_services')})", Limit(None, BAD), Limit(1, GOOD),
+        "Lock services",
+        "Lock services registered with the binder. Sending needs one.",
+        COUNT,
+        f"max by (cluster) ({current('chat_lock_services')})",
+        Limit(None, BAD),
+        Limit(1, GOOD),
         no_data="Needs a running binder",
     ),
     stat(
-        "Stores", "Stores that respond. There should be five; sending needs two.", COUNT,
-        f'sum by (cluster) (up{{{CLUSTER}, job="aulario-store"}})', Limit(None, BAD), Limit(2, FAIR), Limit(5, GOOD),
+        "Stores",
+        "Stores that respond. There should be five; sending needs two.",
+        COUNT,
+        f'sum by (cluster) (up{{{CLUSTER}, job="aulario-store"}})',
+        Limit(None, BAD),
+        Limit(2, FAIR),
+        Limit(5, GOOD),
     ),
     stat("Clients", "Connected users and censors.", COUNT, f"sum by (cluster) ({current('chat_screens')})"),
     stat("Groups", "Chat groups that clients can subscribe to.", COUNT, f"max by (cluster) ({current('chat_groups')})"),
     stat(
-        "Messages", "Stored messages and adverts.", COUNT, f"max by (cluster) ({current('chat_messages')})",
+        "Messages",
+        "Stored messages and adverts.",
+        COUNT,
+        f"max by (cluster) ({current('chat_messages')})",
         no_data="Needs a running store",
     ),
     FIRING_ALERTS,
     Panel(
-        "Publishing", "From a message's arrival at the primary until it was sent to every subscriber.", SECONDS,
-        quantiles("chat_publish_seconds", CLUSTER), (Limit(None, GOOD), Limit(0.5, BAD)), Kind.POINTS,
-        no_data=_NO_MESSAGES, log_scale=True,
+        "Publishing",
+        "From a message's arrival at the primary until it was sent to every subscriber.",
+        SECONDS,
+        quantiles("chat_publish_seconds", CLUSTER),
+        (Limit(None, GOOD), Limit(0.5, BAD)),
+        Kind.POINTS,
+        no_data=_NO_MESSAGES,
+        log_scale=True,
     ),
     Panel(
-        "Published and delivered", "Messages, adverts and notices per second. Each is delivered to many clients.",
+        "Published and delivered",
+        "Messages, adverts and notices per second. Each is delivered to many clients.",
         MESSAGE_RATE,
         (
             Query(f"sum by (cluster) (rate(chat_published_total{{{CLUSTER}}}{WINDOW}))", "published"),
@@ -63,7 +86,9 @@ _OVERVIEW: Final = (
         ),
     ),
     Panel(
-        "Services", "Whether each responded. Only one of two lock services runs; it is shown while it responds.", COUNT,
+        "Services",
+        "Whether each responded. Only one of two lock services runs; it is shown while it responds.",
+        COUNT,
         (
             Query(
                 f"{down(_SERVICES)} or sum by (cluster, instance)"
@@ -71,12 +96,14 @@ _OVERVIEW: Final = (
                 "{{instance}}",
             ),
         ),
-        kind=Kind.TIMELINE, states={-1: State("down", BAD), 1: State("up", GOOD)},
+        kind=Kind.TIMELINE,
+        states={-1: State("down", BAD), 1: State("up", GOOD)},
     ),
     Panel(
         "Store lag",
         "Messages that another store had a few scrapes ago and this one still lacks. A store that is down is compared "
-        "by the last count that it reported.", COUNT,
+        "by the last count that it reported.",
+        COUNT,
         (
             Query(
                 f"clamp_min(max by (cluster) (min_over_time({_STORED}{WINDOW}))"
@@ -86,13 +113,15 @@ _OVERVIEW: Final = (
         ),
         ranked=True,
     ),
-)  # fmt: skip
+)
 
 _CLIENTS: Final = Row(
     "Clients",
     (
         Panel(
-            "Connected", "Connected clients and their subscriptions to groups.", COUNT,
+            "Connected",
+            "Connected clients and their subscriptions to groups.",
+            COUNT,
             (
                 Query(f"sum by (cluster) ({current('chat_screens')})", "clients"),
                 Query(f"sum by (cluster) ({current('chat_subscriptions')})", "subscriptions"),
@@ -100,57 +129,87 @@ _CLIENTS: Final = Row(
             width=8,
         ),
         Panel(
-            "Missed events", "Events dropped because a client read too slowly, per step.", COUNT,
-            (Query(f"sum by (cluster) ({events('chat_missed_total')})", "events"),), kind=Kind.BARS, width=8,
+            "Missed events",
+            "Events dropped because a client read too slowly, per step.",
+            COUNT,
+            (Query(f"sum by (cluster) ({events('chat_missed_total')})", "events"),),
+            kind=Kind.BARS,
+            width=8,
         ),
         Panel(
-            "Lost clients", "Clients that timed out without signing out, per step.", COUNT,
+            "Lost clients",
+            "Clients that timed out without signing out, per step.",
+            COUNT,
             (Query(f"sum by (cluster) ({events('chat_lost_total')})", "clients"),),
-            (Limit(None, GOOD), Limit(10, FAIR)), Kind.BARS, 8,
+            (Limit(None, GOOD), Limit(10, FAIR)),
+            Kind.BARS,
+            8,
         ),
     ),
-)  # fmt: skip
+)
 
 _STORAGE: Final = Row(
     "Storage",
     (
         Panel(
-            "Write", "From a message's arrival at a store until it is on disk.", SECONDS,
+            "Write",
+            "From a message's arrival at a store until it is on disk.",
+            SECONDS,
             quantiles("chat_write_seconds", CLUSTER, "cluster, instance", "{{instance}}"),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)), Kind.POINTS, 24, no_data=_NO_MESSAGES, ranked=True,
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)),
+            Kind.POINTS,
+            24,
+            no_data=_NO_MESSAGES,
+            ranked=True,
         ),
         Panel(
-            "Waiting for the disk", "Queued writes and reads, at their peak. At 256 a store refuses more.", COUNT,
+            "Waiting for the disk",
+            "Queued writes and reads, at their peak. At 256 a store refuses more.",
+            COUNT,
             (Query(f"sum by (cluster, instance) ({peak('chat_writes_waiting')})", "{{instance}}"),),
-            (Limit(None, GOOD), Limit(100, FAIR), Limit(256, BAD)), ranked=True,
+            (Limit(None, GOOD), Limit(100, FAIR), Limit(256, BAD)),
+            ranked=True,
         ),
         Panel(
-            "Messages by store", "Every store receives every message.", COUNT,
-            (Query(f"sum by (cluster, instance) ({current('chat_messages')})", "{{instance}}"),), ranked=True,
+            "Messages by store",
+            "Every store receives every message.",
+            COUNT,
+            (Query(f"sum by (cluster, instance) ({current('chat_messages')})", "{{instance}}"),),
+            ranked=True,
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _LOCKS: Final = Row(
     "Locks",
     (
         Panel(
-            "Lock requests", "OK: granted. BUSY: other writers held the group for two seconds.", REQUEST_RATE,
+            "Lock requests",
+            "OK: granted. BUSY: other writers held the group for two seconds.",
+            REQUEST_RATE,
             (Query(f"sum by (cluster, code) (rate(chat_locks_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
-            kind=Kind.STACK, ranked=True, colors={"OK": GOOD, "BUSY": FAIR},
+            kind=Kind.STACK,
+            ranked=True,
+            colors={"OK": GOOD, "BUSY": FAIR},
         ),
         Panel(
-            "Locks held", "Groups that are being written to; the peak of each step.", COUNT,
-            (Query(f"max by (cluster) ({peak('chat_locks_held')})", "locks"),), width=6,
+            "Locks held",
+            "Groups that are being written to; the peak of each step.",
+            COUNT,
+            (Query(f"max by (cluster) ({peak('chat_locks_held')})", "locks"),),
+            width=6,
         ),
         Panel(
-            "Epoch of the lock service", "Increases whenever one lock service replaces another.", COUNT,
-            (Query(f"max by (cluster) ({current('chat_lock_epoch')})", "epoch"),), width=6,
+            "Epoch of the lock service",
+            "Increases whenever one lock service replaces another.",
+            COUNT,
+            (Query(f"max by (cluster) ({current('chat_lock_epoch')})", "epoch"),),
+            width=6,
         ),
     ),
     collapsed=True,
-)  # fmt: skip
+)
 
 _PROCESSES: Final = Row("Processes", (IGNORED_MESSAGES, MEMORY), collapsed=True)
 

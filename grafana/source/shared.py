@@ -13,8 +13,13 @@ REQUESTERS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web)"'
 """The processes that send requests for rooms to the servers."""
 
 STATUS_COLORS: Final = {
-    "ACCEPTED": GOOD, "DENIED": FAIR, "CANCELED": NEUTRAL, "INVALID": "purple", "UNAVAILABLE": "orange", "UNKNOWN": BAD,
-}  # fmt: skip
+    "ACCEPTED": GOOD,
+    "DENIED": FAIR,
+    "CANCELED": NEUTRAL,
+    "INVALID": "purple",
+    "UNAVAILABLE": "orange",
+    "UNKNOWN": BAD,
+}
 
 NO_REQUESTS: Final = "Appears when rooms are requested, as with aulario request"
 NO_REQUESTS_TILE: Final = "Appears after a request"
@@ -24,15 +29,18 @@ _RULES_RUN: Final = f"cluster:rsm_primaries:sum{{{CLUSTER}}}"
 
 FIRING_ALERTS: Final = Panel(
     "Firing alerts",
-    "Critical alerts are red, and warnings are yellow. Each has a section in docs/operate/troubleshooting.md.", COUNT,
+    "Critical alerts are red, and warnings are yellow. Each has a section in docs/operate/troubleshooting.md.",
+    COUNT,
     (
         Query(f"2 * max by (cluster, alertname) ({firing('critical')})", "{{alertname}}"),
         Query(f"max by (cluster, alertname) ({firing('warning')})", "{{alertname}}"),
         Query(f"0 * {_RULES_RUN} unless on (cluster) ({firing('critical')} or {firing('warning')})", "None"),
         Query(f"-absent({_RULES_RUN})", "Appears when Prometheus has loaded Aulario's rules"),
     ),
-    (Limit(None, MISSING), Limit(0, GOOD), Limit(1, FAIR), Limit(2, BAD)), Kind.NAMES, 24,
-)  # fmt: skip
+    (Limit(None, MISSING), Limit(0, GOOD), Limit(1, FAIR), Limit(2, BAD)),
+    Kind.NAMES,
+    24,
+)
 
 
 def process_usage(title: str, description: str, unit: str, usage: Callable[[str], str]) -> Panel:
@@ -54,7 +62,11 @@ MEMORY: Final = process_usage(
 )
 
 IGNORED_MESSAGES: Final = Panel(
-    "Ignored messages", "Messages that were refused or dropped, per step, by reason.", COUNT,
+    "Ignored messages",
+    "Messages that were refused or dropped, per step, by reason.",
+    COUNT,
     (Query(f"sum by (cluster, job, why) ({events('rsm_ignored_total')}) > 0", "{{job}}: {{why}}"),),
-    kind=Kind.BARS, no_data="Appears when a process refuses or drops a message", ranked=True,
-)  # fmt: skip
+    kind=Kind.BARS,
+    no_data="Appears when a process refuses or drops a message",
+    ranked=True,
+)

@@ -122,8 +122,9 @@ class MessageDatabase:
 
     def add(self, record: MessageRecord) -> str:
         """Insert a message. Return OK, also for a duplicate, or CONFLICT if a different message has the same key."""
-        added = self._connection.execute('INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) '
-                                  "VALUES (?, ?, ?, ?, ?)", record)  # fmt: skip
+        added = self._connection.execute(
+            'INSERT OR IGNORE INTO message ("group", number, author, text, sent_us) VALUES (?, ?, ?, ?, ?)', record
+        )
         if added.rowcount:
             self.messages += 1
             return OK

@@ -35,8 +35,9 @@ class SubscriptionMetrics(Collector):
         yield HistogramMetricFamily(
             "chat_publish_seconds",
             "Time from the arrival of a message or advert until it was sent to every subscriber, if there were any.",
-            buckets=self._publish_latency.buckets(), sum_value=self._publish_latency.sum,
-        )  # fmt: skip
+            buckets=self._publish_latency.buckets(),
+            sum_value=self._publish_latency.sum,
+        )
         yield CounterMetricFamily("chat_delivered", "Events sent to clients.", hub.delivered)
         yield CounterMetricFamily("chat_missed", "Events dropped because a client read too slowly.", hub.missed)
         yield CounterMetricFamily("chat_lost", "Clients that timed out without signing out.", hub.lost)

@@ -60,7 +60,11 @@ ROLES: Final[RolePermissions] = RolePermissions(
         HEARTBEATS: dict.fromkeys(("server", "operator", "auditor"), NOTHING),
         LOCKS: {USER: _LOCK_REQUESTS, ADVERTISER: _LOCK_REQUESTS},
         STORES: {
-            USER: (Store,), ADVERTISER: (Store,), "operator": (Read,), "auditor": (Read,), STORE: (Copy,),
+            USER: (Store,),
+            ADVERTISER: (Store,),
+            "operator": (Read,),
+            "auditor": (Read,),
+            STORE: (Copy,),
             "server": (Recent,),
         },
         BINDER: {**_CLIENT_LOOKUPS, "server": (Register,), LOCK: (Register,), STORE: (Register,)},

@@ -28,8 +28,10 @@ from nodes.transport.curve import security_of
 from projections.chat.group_membership import GroupRegistry
 
 _SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
-    "binder": NameService, principals.LOCK: LockService, principals.STORE: StoreService,
-}  # fmt: skip
+    "binder": NameService,
+    principals.LOCK: LockService,
+    principals.STORE: StoreService,
+}
 
 
 def run_server(config: ClusterConfig, name: str) -> None:
@@ -63,7 +65,14 @@ def run_service(config: ClusterConfig, name: str) -> None:
     exporter = HttpExporter(host, port, status=shell.status, registry=build_registry(shell, authenticator.refusals))
     logger().info(f"{principal.kind} started", endpoint=part_config.endpoint)
     run_process(
-        loop, shell, exporter.close, service.close, shell.close, service_context.lines.close, authenticator.close,
-        loop.close, context.term,
-    )  # fmt: skip
+        loop,
+        shell,
+        exporter.close,
+        service.close,
+        shell.close,
+        service_context.lines.close,
+        authenticator.close,
+        loop.close,
+        context.term,
+    )
     logger().info(f"{principal.kind} stopped")

@@ -97,9 +97,11 @@ class StoreService(ChatService):
 
     def metrics(self) -> Iterator[Metric]:
         yield HistogramMetricFamily(
-            "chat_write_seconds", "Time from the arrival of a message or advert until it is on disk.",
-            buckets=self._write_latency.buckets(), sum_value=self._write_latency.sum,
-        )  # fmt: skip
+            "chat_write_seconds",
+            "Time from the arrival of a message or advert until it is on disk.",
+            buckets=self._write_latency.buckets(),
+            sum_value=self._write_latency.sum,
+        )
 
     def close(self) -> None:
         self._service_context.loop.unregister(self._worker.ready_fd)

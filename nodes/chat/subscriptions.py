@@ -220,9 +220,16 @@ class SubscriptionHub(Generic[S]):
     # -- subscriptions
 
     def login(
-        self, who: Principal, session: S, encoding: Encoding, now_us: int, *, again: bool,
-        shown: Mapping[str, int] | None = None, counts: bool = False,
-    ) -> str:  # fmt: skip
+        self,
+        who: Principal,
+        session: S,
+        encoding: Encoding,
+        now_us: int,
+        *,
+        again: bool,
+        shown: Mapping[str, int] | None = None,
+        counts: bool = False,
+    ) -> str:
         """Subscribe a user to their groups and announce their arrival (exercise operation OP1).
 
         Return the reply code.
@@ -246,9 +253,14 @@ class SubscriptionHub(Generic[S]):
             self._remove_client(screen)
 
     def subscribe_moderator(
-        self, who: Principal, session: S, encoding: Encoding, group: str, now_us: int,
+        self,
+        who: Principal,
+        session: S,
+        encoding: Encoding,
+        group: str,
+        now_us: int,
         shown: Mapping[str, int] | None = None,
-    ) -> str:  # fmt: skip
+    ) -> str:
         """Subscribe a moderator, with all of their clients, to one group (exercise operation OP4).
 
         Return the reply code.
@@ -307,9 +319,16 @@ class SubscriptionHub(Generic[S]):
         return self._delay_until_us if expiry_us is None else min(expiry_us, self._delay_until_us)
 
     def _add_client(
-        self, principal: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
-        shown: Mapping[str, int] | None, *, counts: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        principal: Principal,
+        session: S,
+        encoding: Encoding,
+        now_us: int,
+        groups: Set[str],
+        shown: Mapping[str, int] | None,
+        *,
+        counts: bool = False,
+    ) -> None:
         """Add or refresh a client connection and subscribe it to `groups`.
 
         Reset its event counters unless this is a retry.

@@ -78,8 +78,7 @@ class Logout(NamedTuple):
 
 
 class Publish(NamedTuple):
-    """Deliver a message (OP2) or an advertiser's advert (OP6) to a group. `number` is the number of the group's lock.
-    """
+    """Deliver a message (OP2) or an advertiser's advert (OP6) to a group. `number` is the number of the group's lock."""
 
     group: str
     number: int
@@ -234,9 +233,11 @@ def _are_groups(value: object) -> bool:
 
 
 def _are_last_numbers(value: object) -> bool:
-    return type(value) is dict and len(value) <= GROUPS_OF_USER_MAX and all(
-        type(group) is str and is_name(group) and _is_number(number) for group, number in value.items()
-    )  # fmt: skip
+    return (
+        type(value) is dict
+        and len(value) <= GROUPS_OF_USER_MAX
+        and all(type(group) is str and is_name(group) and _is_number(number) for group, number in value.items())
+    )
 
 
 _NUMBER: Final = (_is_number, "must be a whole number")
@@ -245,14 +246,21 @@ _NAME: Final = (_text_validator(is_name), f"must be 1 to {TEXT_CHARS_MAX} printa
 _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "group": _NAME,
     "groups": (_are_groups, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
-    "user": (_text_validator(is_person_name), "must be a person's name"), "life": _PLAIN,
-    "endpoint": _NAME, "http": (_text_validator(str.isprintable), "must be an address"),
+    "user": (_text_validator(is_person_name), "must be a person's name"),
+    "life": _PLAIN,
+    "endpoint": _NAME,
+    "http": (_text_validator(str.isprintable), "must be an address"),
     "store": (_text_validator(lambda value: value == "" or is_filename_safe(value)), "must be a store's database id"),
     "text": (_text_validator(lambda value: text_error(value) is None), f"must be 1 to {MESSAGE_CHARS_MAX} characters"),
-    "number": _NUMBER, "sent_us": _NUMBER, "after": _NUMBER, "read": _NUMBER, "epoch": _NUMBER,
-    "again": (_is_flag, "must be true or false"), "counts": (_is_flag, "must be true or false"),
+    "number": _NUMBER,
+    "sent_us": _NUMBER,
+    "after": _NUMBER,
+    "read": _NUMBER,
+    "epoch": _NUMBER,
+    "again": (_is_flag, "must be true or false"),
+    "counts": (_is_flag, "must be true or false"),
     "shown": (_are_last_numbers, f"must be a map from at most {GROUPS_OF_USER_MAX} groups to numbers"),
-}  # fmt: skip
+}
 """Validator and error text for each field name, shared by all request types."""
 
 
@@ -316,4 +324,3 @@ def decode_reply(payload: bytes) -> Mapping[str, Any]:
     except (UnreadablePayload, ValueError):
         return {}
     return message if type(message) is dict else {}
-

@@ -138,10 +138,12 @@ def id_columns(table: DetectedTable) -> Sequence[int]:
 def room_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that name the room in which a row's meeting was held."""
     return [
-        index for index in table.column_indexes(IGNORED)
-        if (words := words_in(table.columns[index].title)) and words[-1] in _ROOM_WORDS
+        index
+        for index in table.column_indexes(IGNORED)
+        if (words := words_in(table.columns[index].title))
+        and words[-1] in _ROOM_WORDS
         and words[0] not in ("tipo", "type")
-    ]  # fmt: skip
+    ]
 
 
 def is_place_title(title: str) -> bool:
@@ -162,18 +164,20 @@ def descriptive_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
     ids = id_columns(table)
     return [
-        index for index in table.column_indexes(IGNORED)
+        index
+        for index in table.column_indexes(IGNORED)
         if not ((index in ids or not table.columns[index].title) and has_row_numbers(table.rows, index, instead=()))
-    ]  # fmt: skip
+    ]
 
 
 def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that might identify a course."""
     return [
-        index for index in descriptive_columns(table)
+        index
+        for index in descriptive_columns(table)
         if _MEETING_WORDS.isdisjoint(words_in(title := table.columns[index].title))
         and field_for_title(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
-    ]  # fmt: skip
+    ]
 
 
 def has_days_without_times(table: DetectedTable) -> str | None:

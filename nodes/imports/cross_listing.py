@@ -73,9 +73,10 @@ def section_groups(
 
 def cross_listing_columns(table: DetectedTable) -> list[int]:
     return [
-        index for index in table.column_indexes(IGNORED)
+        index
+        for index in table.column_indexes(IGNORED)
         if _TITLE.search(" ".join(words_in(table.columns[index].title)))
-    ]  # fmt: skip
+    ]
 
 
 def _section_name(section: ImportedSection) -> str:
@@ -137,11 +138,16 @@ class _CrossListingClues:
         self.rooms = rooms
         self.cells = [
             {
-                _match_key(cell) for row in section.rows for index in columns
+                _match_key(cell)
+                for row in section.rows
+                for index in columns
                 if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
-            } - _MARKS if columns else set()
+            }
+            - _MARKS
+            if columns
+            else set()
             for section in sections
-        ]  # fmt: skip
+        ]
 
     def cross_listed_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
         """Yield the cross-listed pairs among sections that have the same meeting times."""

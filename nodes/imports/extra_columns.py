@@ -56,7 +56,7 @@ _TITLES: Final = {
         " ".join((*ENROLLMENT_WORDS, *LIMIT_WORDS, *_CAPACITY_WORDS, "actual", "act")),
         "current total tot expected number no num numero class section",
     ),
-}  # fmt: skip
+}
 """For each field, the words of which a title needs one, and the other words that it may have."""
 
 _TITLE_WORDS: Final = {field: (word_set(names), word_set(others)) for field, (names, others) in _TITLES.items()}

@@ -98,9 +98,10 @@ def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
     if any(map(str.isdigit, titles[0])) or not columns[0]:
         return False
     headings = [
-        title for title, cells in zip(titles[1:], columns[1:], strict=True)
+        title
+        for title, cells in zip(titles[1:], columns[1:], strict=True)
         if title and cells and not are_mostly_times(cells) and any(len(cell) > 3 for cell in cells)
-    ]  # fmt: skip
+    ]
     days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or are_mostly_dates([title])]
     times = [title for title in headings if are_mostly_times([title])]
     lists_times = not titles[0] or are_mostly_times(columns[0]) or are_days(columns[0])

@@ -37,10 +37,11 @@ class RequestBuilder:
         self._room_columns = table.extra_indexes(ROOM)
         # A column such as `Location` that names none of the term's buildings holds campuses.
         self._building_columns = [
-            index for index in table.extra_indexes(BUILDING)
+            index
+            for index in table.extra_indexes(BUILDING)
             if any(map(rooms.has_building, table.distinct_cells(index)))
             or not is_place_title(table.columns[index].title)
-        ]  # fmt: skip
+        ]
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
         stated |= {f"details.{name}" for name in self._details_reader.names}
         if cross_listing_columns(table):

@@ -70,9 +70,10 @@ class RequestImport:
             names = {name for _, request in self.combined for name in names_of(request.program, request.fit)}
             combines_all = bool(names) and not self.combinable
             groups = [
-                group for group in by_room.combinable
+                group
+                for group in by_room.combinable
                 if combines_all or names & names_of(group.request.program, group.request.fit)
-            ]  # fmt: skip
+            ]
             return by_room.with_combined_sections(groups).with_named_rooms()
 
         def with_room_preference(request: ImportedRequest) -> ImportedRequest:
@@ -104,9 +105,13 @@ class RequestImport:
             typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
             rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
         return replace(
-            self, requests=list(requests), typed=typed_times, source_rows=rows, combined=[*self.combined, *groups],
+            self,
+            requests=list(requests),
+            typed=typed_times,
+            source_rows=rows,
+            combined=[*self.combined, *groups],
             combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
-        )  # fmt: skip
+        )
 
 
 def with_named_room(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:

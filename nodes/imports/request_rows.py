@@ -114,8 +114,11 @@ SECTIONS: Final = build_vocabulary(
     (FROM, "start starts begin begins inicio comienzo desde from beginn von entry entrada debut inizio inici"),
     (UNTIL, "end ends until hasta fin fim final ende bis departure salida saida termino fine"),
     (DAYS, "days day dias dia weekday tag tage wochentag jour jours giorno giorni dies"),
-    (HOURS, "hours hour horario horarios hora horas time times schedule when cuando zeit zeiten uhrzeit heure heures "
-     "horaire horaires orario orari ora ore horari hores"),
+    (
+        HOURS,
+        "hours hour horario horarios hora horas time times schedule when cuando zeit zeiten uhrzeit heure heures "
+        "horaire horaires orario orari ora ore horari hores",
+    ),
     (IGNORED, "room classroom aula salon sala raum salle"),
     (SEATS, f"{_SEATS} enrolled enrollment enrolment enroll enrl"),
     (GROUP, "group section sections sec sect grupo seccion secao turma paralelo comision gruppe groupe gruppo grup"),
@@ -125,15 +128,18 @@ SECTIONS: Final = build_vocabulary(
     (CLASSROOMS, "classrooms rooms aulas salones salas raume salles aule aules"),
     (NEEDS, _NEEDS),
     (PREFERENCES, _PREFERENCES),
-    (PROGRAM, f"{_CODE} {_PROGRAM} subject subj number nbr catalog crse unidade curricular disciplina sigla "
-     "veranstaltung lehrveranstaltung modul"),
+    (
+        PROGRAM,
+        f"{_CODE} {_PROGRAM} subject subj number nbr catalog crse unidade curricular disciplina sigla "
+        "veranstaltung lehrveranstaltung modul",
+    ),
     (DEPARTMENT, "department dept departamento departement dipartimento"),
     (WEEKS, "weeks week semanas semana wochen woche semaines semaine settimane settimana setmanes setmana"),
     (IGNORED, "numero no cantidad quantidade class clase meeting 1 2 3 4 5 6"),
     repeatable=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
     key_titles=_COURSE_TITLES,
     explicit_fields=EXTRA_FIELDS,
-)  # fmt: skip
+)
 """The vocabulary of section files. A `room` column names a room rather than counting rooms."""
 
 

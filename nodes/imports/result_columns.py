@@ -77,11 +77,16 @@ def _result_cells(
     unused = iter((width, width + 1))
     indexes = [existing[title] if title in existing else next(unused) for title in TITLES]
     return {
-        row.line: dict(zip(
-            indexes, TITLES if number == header else values.get(SourceRow(table.sheet, row.line), ("", "")), strict=True
-        ))
-        for number, row in enumerate(table.rows) if number >= (header or 0)
-    }  # fmt: skip
+        row.line: dict(
+            zip(
+                indexes,
+                TITLES if number == header else values.get(SourceRow(table.sheet, row.line), ("", "")),
+                strict=True,
+            )
+        )
+        for number, row in enumerate(table.rows)
+        if number >= (header or 0)
+    }
 
 
 def _find_titles(table: Table) -> tuple[int | None, Mapping[str, int]]:

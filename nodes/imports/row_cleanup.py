@@ -38,10 +38,11 @@ def strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
     """Strip `.0` from integer columns: some programs write `101.0` if any cell of the column is empty."""
     width = max((len(row.cells) for row in rows), default=0)
     float_columns = {
-        index for index in range(width)
+        index
+        for index in range(width)
         if all(_ZERO_DECIMAL.fullmatch(cell) for row in rows if (cell := cell_at(row, index)))
         and any(cell_at(row, index) for row in rows)
-    }  # fmt: skip
+    }
     return (
         [
             row._replace(

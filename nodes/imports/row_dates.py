@@ -32,9 +32,10 @@ class RowDates:
         self._table = table
         self._date_columns = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
         self._time_columns = [
-            index for index in table.column_indexes(HOURS, FROM, UNTIL)
+            index
+            for index in table.column_indexes(HOURS, FROM, UNTIL)
             if any(split_time(cell)[1] for cell in table.distinct_cells(index))
-        ]  # fmt: skip
+        ]
         self.indexes = [*self._date_columns, *self._time_columns]
         self.cells = cache_by_cells(self.indexes, self._date_cells)
         self.dates = cache_by_cells(self.indexes, self._parse)

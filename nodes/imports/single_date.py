@@ -37,16 +37,18 @@ _FORMS: Final = [
     for pattern, first, last in (
         (
             rf"{_SINCE}(?P<month>{_WORD}) (?P<first>{_DAY}){_TO}(?P<last>{_DAY})(?P<year>{_YEAR})",
-            r"\g<month> \g<first>\g<year>", r"\g<month> \g<last>\g<year>",
+            r"\g<month> \g<first>\g<year>",
+            r"\g<month> \g<last>\g<year>",
         ),
         (
             rf"{_SINCE}(?P<first>{_DAY}){_TO}(?P<last>{_DAY}) (?:de |of )?(?P<month>{_WORD})(?P<year>{_YEAR})",
-            r"\g<first> \g<month>\g<year>", r"\g<last> \g<month>\g<year>",
+            r"\g<first> \g<month>\g<year>",
+            r"\g<last> \g<month>\g<year>",
         ),
         (rf"{_SINCE}(?P<first>{_DATE}){_TO}(?P<last>{_DATE})", r"\g<first>", r"\g<last>"),
         (rf"(?:(?P<weekday>{_WORD}),? )??(?P<first>{_DATE})", r"\g<first>", r"\g<first>"),
     )
-]  # fmt: skip
+]
 """The patterns of a range of dates or a single date, each with the templates of its first and last date."""
 
 _SEPARATOR: Final = re.compile(r"(,? (?:and|y|und|et) |[,;] ?)")

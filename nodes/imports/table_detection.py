@@ -379,9 +379,10 @@ def select_tables(
         max(source.tables, key=lambda table: _rank_table(table, header_of(table, vocabulary), vocabulary))
     ]
     similar = [
-        other.sheet for other in source.tables
+        other.sheet
+        for other in source.tables
         if other.sheet is not None and other not in tables and _have_same_columns(tables[0], other, vocabulary)
-    ]  # fmt: skip
+    ]
     if ALL_SHEETS in sheets:
         return [table for table in source.tables if table in tables or table.sheet in similar], ()
     return tables, similar
@@ -441,14 +442,16 @@ def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTabl
         file_columns = {new: old for old, new in indexes.items()}
         for row in detected.rows:
             cells = {indexes[index]: cell for index, cell in enumerate(row.cells) if index in indexes}
-            rows.append(row._replace(
-                cells=[cells.get(index, "") for index in range(len(columns))],
-                marks={indexes[index]: cell_mark for index, cell_mark in row.marks.items() if index in indexes},
-                displayed={},
-                merged=[indexes[index] for index in row.merged if index in indexes],
-                sheet=table.sheet,
-                file_columns=file_columns,
-            ))  # fmt: skip
+            rows.append(
+                row._replace(
+                    cells=[cells.get(index, "") for index in range(len(columns))],
+                    marks={indexes[index]: cell_mark for index, cell_mark in row.marks.items() if index in indexes},
+                    displayed={},
+                    merged=[indexes[index] for index in row.merged if index in indexes],
+                    sheet=table.sheet,
+                    file_columns=file_columns,
+                )
+            )
     return DetectedTable(columns, rows, [note for detected in detected_tables for note in detected.notes])
 
 

@@ -18,16 +18,41 @@ MONDAY, FRIDAY, SUNDAY = 0, 4, 6
 _UNCLEAR_M: Final = -1
 _LETTER_CODES: Final[Mapping[str, Mapping[str, int]]] = {
     "en": {
-        "mo": 0, "tu": 1, "we": 2, "th": 3, "fr": 4, "sa": 5, "su": 6,
-        "m": 0, "t": 1, "w": 2, "r": 3, "f": 4, "s": 5, "u": 6,
+        "mo": 0,
+        "tu": 1,
+        "we": 2,
+        "th": 3,
+        "fr": 4,
+        "sa": 5,
+        "su": 6,
+        "m": 0,
+        "t": 1,
+        "w": 2,
+        "r": 3,
+        "f": 4,
+        "s": 5,
+        "u": 6,
     },
     "es": {
-        "lu": 0, "ma": 1, "mi": 2, "ju": 3, "vi": 4, "sa": 5, "sá": 5, "do": 6,
-        "l": 0, "m": _UNCLEAR_M, "x": 2, "j": 3, "v": 4, "s": 5, "d": 6,
+        "lu": 0,
+        "ma": 1,
+        "mi": 2,
+        "ju": 3,
+        "vi": 4,
+        "sa": 5,
+        "sá": 5,
+        "do": 6,
+        "l": 0,
+        "m": _UNCLEAR_M,
+        "x": 2,
+        "j": 3,
+        "v": 4,
+        "s": 5,
+        "d": 6,
     },
     "ja": {letter: day for day, letter in enumerate("月火水木金土日")},
     "ko": {letter: day for day, letter in enumerate("월화수목금토일")},
-}  # fmt: skip
+}
 """The abbreviations used in codes such as `TTh` or `LMiV`. Longer ones come first so that they match first."""
 
 _TITLE_WORDS: Final = {

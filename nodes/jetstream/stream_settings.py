@@ -12,9 +12,14 @@ MESSAGE_BYTES_MAX: Final = BATCH_BYTES_MAX + 1024
 """The size of the largest batch with its headers, which NATS counts against its limits."""
 
 REQUIRED: Final = {
-    "retention": "limits", "max_age": 0, "discard": "new", "deny_delete": True, "deny_purge": True,
-    "storage": "file", "allow_direct": True,
-}  # fmt: skip
+    "retention": "limits",
+    "max_age": 0,
+    "discard": "new",
+    "deny_delete": True,
+    "deny_purge": True,
+    "storage": "file",
+    "allow_direct": True,
+}
 """The settings with which a stream is created. No message is ever removed, and servers can read in bulk."""
 
 _DEFAULTS: Final = {"persist_mode": "default", "no_ack": False, "sealed": False, "first_seq": 0}

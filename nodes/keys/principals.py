@@ -94,6 +94,8 @@ def _is_any_name(name: str) -> bool:
 
     Names can be hierarchical: `3/17` is a member of `3`, and `3/*` means all its members.
     """
-    return not name or is_person_name(name) or (
-        len(name) <= NAME_CHARS_MAX and all(part == "*" or is_filename_safe(part) for part in name.split("/"))
-    )  # fmt: skip
+    return (
+        not name
+        or is_person_name(name)
+        or (len(name) <= NAME_CHARS_MAX and all(part == "*" or is_filename_safe(part) for part in name.split("/")))
+    )

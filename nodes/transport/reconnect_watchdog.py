@@ -68,9 +68,10 @@ class Reconnector:
         Call this several times per second.
         """
         abandoned = [
-            (socket, state) for socket, state in self._connections.items()
+            (socket, state)
+            for socket, state in self._connections.items()
             if state.lost_us is not None and now.boot_us - state.lost_us >= RECONNECT_AFTER_US
-        ]  # fmt: skip
+        ]
         for socket, state in abandoned:
             state.lost_us = None
             endpoint = reconnect(socket)

@@ -410,9 +410,14 @@ def _connect_dealer(
 
 
 def _connect_subscriber(
-    context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity,
-    messages_max: int, frame_bytes_max: int,
-) -> Socket:  # fmt: skip
+    context: Context,
+    endpoint: str,
+    topic: bytes,
+    peer: Principal,
+    security: SocketSecurity,
+    messages_max: int,
+    frame_bytes_max: int,
+) -> Socket:
     sub = _create_socket(context, zmq.SUB, messages_max, frame_bytes_max)
     sub.set(zmq.SUBSCRIBE, topic)
     return _connect(sub, endpoint, peer, security)

@@ -80,8 +80,10 @@ def require_person(location: ChatLocation, principal: Principal) -> None:
     ]
     similar = [
         other.name if other.kind == principal.kind else f"{other.name} ({other.kind})"
-        for name in list(dict.fromkeys(close))[:SIMILAR_MAX] for other in people if fold_for_search(other.name) == name
-    ]  # fmt: skip
+        for name in list(dict.fromkeys(close))[:SIMILAR_MAX]
+        for other in people
+        if fold_for_search(other.name) == name
+    ]
     hint = f"similar names: {', '.join(similar)}" if similar else "run `aulario chat person list` to see everyone"
     raise CommandExit(
         printable_text(f"{UNKNOWN_USER}: no such person: {principal.name!r} ({principal.kind}); {hint}"), REFUSED
@@ -170,10 +172,11 @@ def person() -> None:
 )
 @click.option("--group", "groups", multiple=True, help=f"A group to join in addition to {NOTICES}. Repeatable.")
 @click.option(
-    "--same-name", type=click.Choice([MERGE, SEPARATE]),
+    "--same-name",
+    type=click.Choice([MERGE, SEPARATE]),
     help="Whether rows with the same name and no e-mail address or number are one person or several "
-         "(default: ask in a terminal, otherwise merge them with a warning).",
-)  # fmt: skip
+    "(default: ask in a terminal, otherwise merge them with a warning).",
+)
 @role_option
 @directory_option
 @output_option(TABLE, JSON, CSV)

@@ -39,8 +39,11 @@ OPERATOR: Final = Principal("operator", "local")
 NOTICES: Final = "Avisos"
 ANNOUNCER: Final = "aulario"
 GUESTS: Final = (
-    Principal(USER, "ana"), Principal(USER, "luis"), Principal(CENSOR, "eva"), Principal(ADVERTISER, "libreria"),
-)  # fmt: skip
+    Principal(USER, "ana"),
+    Principal(USER, "luis"),
+    Principal(CENSOR, "eva"),
+    Principal(ADVERTISER, "libreria"),
+)
 FOUNDED_WITHIN_S: Final = 60.0
 
 

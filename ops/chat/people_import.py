@@ -22,19 +22,19 @@ from nodes.keys.principals import is_person_name
 _NAME, _GIVEN, _MIDDLE, _SURNAME, _GROUP, _EMAIL, _NUMBER = range(7)
 _TITLES: Final = {
     _NAME: "nombre nombres name names estudiante student alumno usuario user persona person nome fullname "
-           "nombrecompleto nomecompleto studentname displayname nombreyapellidos apellidosynombres",
+    "nombrecompleto nomecompleto studentname displayname nombreyapellidos apellidosynombres",
     _GIVEN: "firstname firstnames first givenname givennames forename primernombre nombredepila vorname prenom "
-            "primeironome voornaam",
+    "primeironome voornaam",
     _MIDDLE: "middlename segundonombre",
     _SURNAME: "apellido apellidos surname surnames lastname last familyname primerapellido segundoapellido "
-              "apellidopaterno apellidomaterno nachname familienname nom nomdefamille sobrenome apelido cognome "
-              "achternaam apellido1 apellido2",
+    "apellidopaterno apellidomaterno nachname familienname nom nomdefamille sobrenome apelido cognome "
+    "achternaam apellido1 apellido2",
     _GROUP: "grupo grupos group groups programa programas program programs carrera carreras facultad faculty",
     _EMAIL: "email mail emailaddress correo correoelectronico correoinstitucional direcciondecorreo emailadresse "
-            "courriel adressedecourriel enderecodeemail",
+    "courriel adressedecourriel enderecodeemail",
     _NUMBER: "id idnumber studentid studentnumber sisuserid sisloginid userid username nombredeusuario codigo "
-             "matricula documento cedula dni rut carne carnet numerodeid matrikelnummer number numero",
-}  # fmt: skip
+    "matricula documento cedula dni rut carne carnet numerodeid matrikelnummer number numero",
+}
 _FIELD_OF: Final = {title: field for field, titles in _TITLES.items() for title in titles.split()}
 _NOT_IN_TITLES: Final = re.compile(r"\[.*\]|[\W_]")
 """Ignored in titles, so that `First Name [Required]`, `first_name` and `Apellido(s)` are recognized."""

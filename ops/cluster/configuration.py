@@ -37,15 +37,24 @@ from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, p
 @click.command()
 @directory_option
 @machine_option
-@click.option("--nats", "nats_urls", metavar="URL", multiple=True,
-              help="With --machine: keep the log in this NATS server. Repeat it for each one.")  # fmt: skip
+@click.option(
+    "--nats",
+    "nats_urls",
+    metavar="URL",
+    multiple=True,
+    help="With --machine: keep the log in this NATS server. Repeat it for each one.",
+)
 @click.option("--nats-credentials", type=FILE_THERE, help="With --nats: the credentials file of the NATS account.")
-@click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
-              help="Number of servers in a new cluster (default: 2).")  # fmt: skip
+@click.option(
+    "--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX), help="Number of servers in a new cluster (default: 2)."
+)
 @click.option("--base-port", type=int, help="Use the 200 ports starting at this one instead of the default ports.")
 @click.option("--faculties", type=click.IntRange(0), help="Number of faculties (default: 10).")
-@click.option("--pattern", type=click.Choice((*PATTERNS, BOTH)),
-              help="Messaging pattern (default: async). both: async for odd ids, lbb for even.")  # fmt: skip
+@click.option(
+    "--pattern",
+    type=click.Choice((*PATTERNS, BOTH)),
+    help="Messaging pattern (default: async). both: async for odd ids, lbb for even.",
+)
 @click.option("--full-exchange", is_flag=True, help="Make async faculties wait for each proposal before accepting it.")
 @click.option("--only", metavar="SERVER", help="In an existing cluster, create only this server's data directory.")
 @click.option("--systemd", is_flag=True, help="Write systemd units for this machine's processes to DIR/systemd.")
@@ -110,8 +119,10 @@ def init(
             remedy = "init does not change it: edit it, or pass these options to `aulario up`"
             raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
         _create_data_directories(config, directory, data_only=False)
-        click.echo(f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
-                   f"{format_count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
+        click.echo(
+            f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
+            f"{format_count(len(config.faculties), 'faculty', 'faculties')}"
+        )
     if systemd:
         from ops.cluster.systemd_units import write_units
 
@@ -182,8 +193,10 @@ def validate(directory: Path, config_file: Path | None) -> None:
     config = _load_next_start_config(directory, config_file)
     configured_catalog(config)
     configured_calendars(config)
-    click.echo(f"ok: cluster {config.cluster_id}, {len(config.servers)} servers, "
-               f"{format_count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
+    click.echo(
+        f"ok: cluster {config.cluster_id}, {len(config.servers)} servers, "
+        f"{format_count(len(config.faculties), 'faculty', 'faculties')}"
+    )
     path = config_path(directory.absolute()) if config_file is None else config_file
     for note in filter(
         None, (reservation_note(config), cell_format_note(config), unused_profile_warning(path, os.environ))

@@ -38,8 +38,13 @@ LISTENING = ("server", "witness", "faculty", "binder", "lock", "store")
 """The kinds of principals that accept connections."""
 
 _NO_KEY: Mapping[str, Any] = {
-    "principal": None, "fingerprint": None, "created": None, "allowed": False, "secret": False, "file": None,
-}  # fmt: skip
+    "principal": None,
+    "fingerprint": None,
+    "created": None,
+    "allowed": False,
+    "secret": False,
+    "file": None,
+}
 
 COLUMNS = ("principal", "fingerprint", "created", "allowed", "secret", "problem")
 
@@ -267,9 +272,14 @@ def _key_rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
 def _key_row(public_keys: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
     file = key_dir / public_key_file_name(public_keys)
     return {
-        "principal": str(public_keys.principal), "fingerprint": public_keys.fingerprint, "created": public_keys.created,
-        "allowed": allowed, "secret": False, "problem": None, "file": str(file) if file.exists() else None,
-    }  # fmt: skip
+        "principal": str(public_keys.principal),
+        "fingerprint": public_keys.fingerprint,
+        "created": public_keys.created,
+        "allowed": allowed,
+        "secret": False,
+        "problem": None,
+        "file": str(file) if file.exists() else None,
+    }
 
 
 def _old_key_warning(row: Mapping[str, Any], allow_list: AllowList) -> str | None:

@@ -73,9 +73,13 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
 
 
 @click.command()
-@click.option("--rebuild", is_flag=True, help="If the register (epoch, primary and in-sync servers) is missing, "
-              "damaged or outdated, rebuild it from the servers' data. All servers must be stopped, with their "
-              "directories on this machine.")  # fmt: skip
+@click.option(
+    "--rebuild",
+    is_flag=True,
+    help="If the register (epoch, primary and in-sync servers) is missing, "
+    "damaged or outdated, rebuild it from the servers' data. All servers must be stopped, with their "
+    "directories on this machine.",
+)
 @process_options
 def witness(rebuild: bool, **options: Any) -> None:
     """Run the witness, which decides which server may be primary when one stops responding.

@@ -95,14 +95,23 @@ def build_cluster_status(config: ClusterConfig, answers: Mapping[str, Plain | No
             }
             for server in config.servers
         ],
-        **({"witness": {
-            **process_state("witness", _WITNESS_KEYS, kind="witness"),
-            "data": str(config.witness.data),
-            "endpoint": config.witness.endpoint,
-            "http": config.witness.http,
-        }} if config.engine is None else {"engine": {
-            "urls": config.engine.redacted().urls, "stream": config.engine.stream,
-        }}),
+        **(
+            {
+                "witness": {
+                    **process_state("witness", _WITNESS_KEYS, kind="witness"),
+                    "data": str(config.witness.data),
+                    "endpoint": config.witness.endpoint,
+                    "http": config.witness.http,
+                }
+            }
+            if config.engine is None
+            else {
+                "engine": {
+                    "urls": config.engine.redacted().urls,
+                    "stream": config.engine.stream,
+                }
+            }
+        ),
         "faculties": [
             {
                 "id": faculty.id,
@@ -115,9 +124,19 @@ def build_cluster_status(config: ClusterConfig, answers: Mapping[str, Plain | No
             }
             for faculty in config.faculties
         ],
-        **({"parts": _chat_service_entries([_chat_service_entry(part, process_state(part.name, ("pid",), kind="part", name=part.name))
-                             for part in config.parts])} if config.parts else {}),
-    }  # fmt: skip
+        **(
+            {
+                "parts": _chat_service_entries(
+                    [
+                        _chat_service_entry(part, process_state(part.name, ("pid",), kind="part", name=part.name))
+                        for part in config.parts
+                    ]
+                )
+            }
+            if config.parts
+            else {}
+        ),
+    }
 
 
 def process_entries(cluster_status: Mapping[str, Any]) -> list[Plain]:

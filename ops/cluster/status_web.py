@@ -13,7 +13,15 @@ from ops.cluster import status_polling
 from ops.cluster.status_polling import ASKING_AT_ONCE, Plain, describe_process
 
 _FIELDS: Final = (
-    "pid", "key", "version", "ready", "waits_for", "follows", "seq", "configuration_digests", "key_digests",
+    "pid",
+    "key",
+    "version",
+    "ready",
+    "waits_for",
+    "follows",
+    "seq",
+    "configuration_digests",
+    "key_digests",
 )
 
 

@@ -61,9 +61,11 @@ class ConsistencyReport:
     def violation_messages(self) -> list[str]:
         """Return a message for each violated guarantee."""
         counts = {
-            "lost": self.lost, "granted or decided twice": self.duplicates,
-            "never answered": self.unknown, "stale": self.stale_results,
-        }  # fmt: skip
+            "lost": self.lost,
+            "granted or decided twice": self.duplicates,
+            "never answered": self.unknown,
+            "stale": self.stale_results,
+        }
         messages = [f"{count} {label}" for label, count in counts.items() if count]
         if not self.logs_equal:
             messages.append("the logs differ")

@@ -44,8 +44,12 @@ COLUMNS = ("faculty", "pattern", "accepted", "classrooms", "labs", "mobile", "av
 @click.command()
 @click.argument("scenario", type=click.Choice(list(SCENARIOS), case_sensitive=False), required=False)
 @click.option("--seed", type=click.IntRange(0), help="Seed for the generated requests (default: random, and printed).")
-@click.option("--dir", "directory", type=click.Path(file_okay=False, path_type=Path),
-              help="Create the cluster in this new directory and keep it.")  # fmt: skip
+@click.option(
+    "--dir",
+    "directory",
+    type=click.Path(file_okay=False, path_type=Path),
+    help="Create the cluster in this new directory and keep it.",
+)
 @click.option("--language", type=click.Choice(LANGUAGES), help="Language of a scenario's narration (default: en).")
 @output_option(TABLE, JSON)
 def demo(scenario: str | None, seed: int | None, directory: Path | None, language: str | None, output: str) -> None:
@@ -94,8 +98,11 @@ def _run_reference_load(seed: int | None, directory: Path | None, output: str) -
             cluster_dir, base_port=find_free_base_port(), pattern=BOTH, one_round_trip=False, overrides={}
         )
         with running_cluster(cluster_dir, config, shared=True) as cluster, open_load_driver(cluster) as stage:
-            click.echo(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
-                       f"{len(config.faculties)} faculties", err=True)  # fmt: skip
+            click.echo(
+                f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
+                f"{len(config.faculties)} faculties",
+                err=True,
+            )
             failover_ms = run_load(stage, generate_reference_load(config, seed))
             poll_until(
                 lambda: are_servers_converged(config), SETTLED_WITHIN_S

@@ -98,8 +98,9 @@ def _reserve_ports_if_free(ports: range) -> bool:
     with ExitStack() as claims:
         new = {
             block: claims.enter_context(socket.socket(socket.AF_UNIX))
-            for block in ports[::BASE_PORTS] if block not in _claims
-        }  # fmt: skip
+            for block in ports[::BASE_PORTS]
+            if block not in _claims
+        }
         try:
             for block, claim in new.items():
                 claim.bind(f"\0aulario-ports-{block}")

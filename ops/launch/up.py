@@ -59,16 +59,21 @@ PAGES_WITHIN_S = 20.0
 
 @click.command()
 @directory_option
-@click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
-              help="Number of servers in a new cluster (default: 2).")  # fmt: skip
-@click.option("--base-port", type=int,
-              help="Use the 200 ports that start here instead of the default ones. "
-                   "A new chat (--chat) uses the 200 after those.")  # fmt: skip
+@click.option(
+    "--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX), help="Number of servers in a new cluster (default: 2)."
+)
+@click.option(
+    "--base-port",
+    type=int,
+    help="Use the 200 ports that start here instead of the default ones. A new chat (--chat) uses the 200 after those.",
+)
 @click.option("--security", type=click.Choice(SECURITY), help="How peers authenticate (default: as configured).")
 @click.option("--faculties", type=click.IntRange(0), help="How many faculties to run (default: as configured, 10).")
-@click.option("--pattern", type=click.Choice((*PATTERNS, BOTH)),
-              help="Messaging pattern (default: as configured, async). "
-                   "both: async for odd faculty ids, lbb for even ones.")  # fmt: skip
+@click.option(
+    "--pattern",
+    type=click.Choice((*PATTERNS, BOTH)),
+    help="Messaging pattern (default: as configured, async). both: async for odd faculty ids, lbb for even ones.",
+)
 @click.option("--full-exchange", is_flag=True, help="Make async faculties wait for each proposal before accepting it.")
 @click.option("--profile", type=click.Choice(list(PROFILES)), help="Timeouts; use slow on machines that pause.")
 @click.option("--apart", is_flag=True, help="Run each faculty in a separate process.")
@@ -80,8 +85,13 @@ PAGES_WITHIN_S = 20.0
 @listen_option("--web-listen", "Let the web interface also listen on this IP address, unencrypted; 0.0.0.0 means all.")
 @click.option("--chat/--no-chat", default=None, help="Also run the group messenger; see aulario chat.")
 @click.option("--guests", is_flag=True, help="With --chat: create four sample users.")
-@click.option("--rooms", "file", type=FILE_THERE, metavar="FILE",
-              help="Load rooms from a CSV file or spreadsheet instead of the sample rooms.")  # fmt: skip
+@click.option(
+    "--rooms",
+    "file",
+    type=FILE_THERE,
+    metavar="FILE",
+    help="Load rooms from a CSV file or spreadsheet instead of the sample rooms.",
+)
 @room_list_options
 @parent_option
 @output_option(TABLE, JSON)
@@ -248,9 +258,10 @@ def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
     running_names = config.faculty_names()
     stored_names = load_next_start_config(directory.absolute()).faculty_names()
     omitted = [
-        name for number, name in stored_names.items()
+        name
+        for number, name in stored_names.items()
         if number not in running_names and not is_sample_faculty(number, name)
-    ]  # fmt: skip
+    ]
     if omitted:
         warn(f"--faculties leaves out {printable_text(', '.join(omitted))}; omit the option to run every faculty")
 

@@ -59,8 +59,14 @@ def log() -> None:
 
 @log.command()
 @log_options
-@click.option("-n", "--lines", type=click.IntRange(0, TAIL_EVENTS_MAX), default=10, show_default=True,
-              help="The number of events to print.")  # fmt: skip
+@click.option(
+    "-n",
+    "--lines",
+    type=click.IntRange(0, TAIL_EVENTS_MAX),
+    default=10,
+    show_default=True,
+    help="The number of events to print.",
+)
 @click.option("-f", "--follow", is_flag=True, help="Keep printing events as they are committed, until Ctrl-C.")
 @output_option(TABLE, JSON, CSV)
 def tail(cluster: ClusterOptions, lines: int, follow: bool, output: str) -> None:

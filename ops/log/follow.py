@@ -112,8 +112,9 @@ class LogTailer:
             if head_of(last) != self._last_read_head:
                 raise CommandExit(
                     f"the log in {self._data_dir} has a different history than the one followed up to seq "
-                    f"{self._last_read_head.seq}", INTEGRITY,
-                )  # fmt: skip
+                    f"{self._last_read_head.seq}",
+                    INTEGRITY,
+                )
         for batch in batches:
             self._last_read_head = head_of(batch)
             yield batch

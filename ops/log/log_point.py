@@ -55,8 +55,9 @@ class TimePoint(NamedTuple):
             zone = self.time.tzinfo or zone_name()
             raise CommandExit(
                 f"{self.time:%Y-%m-%d %H:%M} is skipped or repeated by a clock change in {zone}; "
-                f"add a UTC offset, as in {time.isoformat(timespec='minutes')}", USAGE,
-            )  # fmt: skip
+                f"add a UTC offset, as in {time.isoformat(timespec='minutes')}",
+                USAGE,
+            )
         else:
             limit = time if start else time.astimezone(UTC) + self.length
         return (limit - _UNIX_EPOCH) // _MICROSECOND

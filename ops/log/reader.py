@@ -52,8 +52,11 @@ class LogDirectory(click.Path):
         if not (path / DATA_FILE).exists():
             _raise_if_log_lost(path)
             servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
-            self.fail(f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
-                      param, ctx)  # fmt: skip
+            self.fail(
+                f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
+                param,
+                ctx,
+            )
         with suppress(ConfigError):  # a log can be read without a configuration
             set_display_zone(config.time_zone if (config := load_parent_config(path)) else None)
         return path

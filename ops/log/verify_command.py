@@ -152,8 +152,10 @@ def _print_verification(verification: VerificationResult) -> None:
     report = verification.report
     problems = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
     verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if problems else "ok"
-    click.echo(f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
-               f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}")  # fmt: skip
+    click.echo(
+        f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
+        f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}"
+    )
     if verification.held:
         later_events = format_count(report.head.seq - verification.signed_seq, "event")
         checkpoints, locations = format_count(verification.held, "checkpoint"), ", ".join(verification.places)

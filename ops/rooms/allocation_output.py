@@ -148,9 +148,12 @@ def _print_with_extra_fields(
 
 
 def _print_table(
-    history: RequestHistory, rows: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]],
-    columns: Sequence[str], optional_columns: Sequence[str],
-) -> None:  # fmt: skip
+    history: RequestHistory,
+    rows: Iterable[dict[str, Any]],
+    extra_fields: Sequence[dict[str, Any]],
+    columns: Sequence[str],
+    optional_columns: Sequence[str],
+) -> None:
     detail_columns = expand_detail_columns(extra_fields)
     table = list(map(or_, rows, extra_fields))
     columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
@@ -232,8 +235,9 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
         )
     return _descriptive_fields(allocation, output) | non_empty_fields(
         dates_before=change.before and schedule_in_words(old_schedule, translate),
-        dates_after=change.after and schedule_in_words(new_schedule, translate), amended="; ".join(amendments),
-    )  # fmt: skip
+        dates_after=change.after and schedule_in_words(new_schedule, translate),
+        amended="; ".join(amendments),
+    )
 
 
 def _all_room_ids(allocation: Allocation) -> list[str]:

@@ -79,10 +79,19 @@ class NewValues(NamedTuple):
 
 
 def amend_request(
-    changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
-    term: str | None, values: NewValues, limits: ScopeOptions, transaction_id: str | None, reason: str | None,
+    changed: str,
+    cluster: ClusterOptions,
+    principal: str | None,
+    output: str,
+    *,
+    faculty_id: int | None,
+    term: str | None,
+    values: NewValues,
+    limits: ScopeOptions,
+    transaction_id: str | None,
+    reason: str | None,
     is_dry_run: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
     actor = OPERATOR if principal is None else parse_principal(principal)
@@ -110,10 +119,16 @@ def amend_request(
             transaction_id or str(uuid4()), lifecycle.term, str(actor), reason or values.default_reason
         )
         retry_command = pasteable_command(
-            "request", (), pasteable_option("--change", lifecycle.transaction_id), *values.retry_options(),
-            *limits.retry_options(), "" if reason is None else pasteable_option("--reason", reason),
-            f"--faculty {lifecycle.faculty_id}", pasteable_option("--term", base.term), *retry_options(base, sender),
-        )  # fmt: skip
+            "request",
+            (),
+            pasteable_option("--change", lifecycle.transaction_id),
+            *values.retry_options(),
+            *limits.retry_options(),
+            "" if reason is None else pasteable_option("--reason", reason),
+            f"--faculty {lifecycle.faculty_id}",
+            pasteable_option("--term", base.term),
+            *retry_options(base, sender),
+        )
         current = current_booking(history, lifecycle.faculty_id, lifecycle.transaction_id)
         assert current is not None, "the request is confirmed"
         try:
@@ -172,9 +187,10 @@ def _find_confirmed_request(
     history: RequestHistory, transaction_id: str, faculty_id: int | None, term: str | None
 ) -> RequestLifecycle:
     lifecycles = [
-        lifecycle for lifecycle in RequestQuery(history).find_by_id(transaction_id)
+        lifecycle
+        for lifecycle in RequestQuery(history).find_by_id(transaction_id)
         if faculty_id in (None, lifecycle.faculty_id) and term in (None, lifecycle.term)
-    ]  # fmt: skip
+    ]
     confirmed, name = (
         [lifecycle for lifecycle in lifecycles if lifecycle.result == CONFIRMED],
         printable_text(transaction_id),

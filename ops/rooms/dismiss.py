@@ -49,8 +49,9 @@ class _Denial(NamedTuple):
 @click.command()
 @click.argument("request", type=NAME)
 @click.option("--faculty", "faculty_id", type=FACULTY_ID, metavar="ID", help="Consider only this faculty's requests.")
-@click.option("--reason", type=NAME, default="no room needed", show_default=True,
-              help="The reason, which is recorded in the log.")  # fmt: skip
+@click.option(
+    "--reason", type=NAME, default="no room needed", show_default=True, help="The reason, which is recorded in the log."
+)
 @as_option
 @cluster_options
 @output_option(TABLE, JSON)

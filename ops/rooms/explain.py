@@ -148,9 +148,10 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
             requests.find_by_id(expand_abbreviated_id(search_text, history.transaction_ids()), today), reverse=True
         )
         lifecycles = lifecycles or [
-            lifecycle for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
+            lifecycle
+            for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
             if any(fold_for_search(search_text) in fold_for_search(text) for text in lifecycle.details.values())
-        ]  # fmt: skip
+        ]
         if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {search_text!r}", USAGE)
     explained = [_explain_request(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]

@@ -256,11 +256,16 @@ def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) ->
             response = response._replace(fit=row.request.fit)
         print_json(
             {
-                "line": row.line, "faculty_id": row.request.faculty_id, **fields_of(response), "change": row.kind,
-                "rooms": list(row.rooms), "changes": [change.to_json_fields() for change in row.changes],
-                "notes": list(filter(None, (row.room_problem, *row.notes))), "meetings": list(row.meetings),
+                "line": row.line,
+                "faculty_id": row.request.faculty_id,
+                **fields_of(response),
+                "change": row.kind,
+                "rooms": list(row.rooms),
+                "changes": [change.to_json_fields() for change in row.changes],
+                "notes": list(filter(None, (row.room_problem, *row.notes))),
+                "meetings": list(row.meetings),
             }
-        )  # fmt: skip
+        )
 
 
 def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: float) -> None:

@@ -165,9 +165,12 @@ def _reply_json_fields(request: _Request, answer: RegistrarAnswer, retry_command
 
 
 def _reply_lines(
-    request: _Request, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float,
+    request: _Request,
+    answer: RegistrarAnswer,
+    options: ReplyOptions,
+    elapsed_ms: float,
     has_details: bool = False,
-) -> Iterator[str]:  # fmt: skip
+) -> Iterator[str]:
     if isinstance(answer, TermClosedReply):
         confirmed_rooms = (
             f"{format_count(answer.classrooms, 'classroom')} and {format_count(answer.labs, 'lab')} that were confirmed"

@@ -142,8 +142,12 @@ def _rows_by_program(
     denied_code = RESULTS.index(DENIED)
     for row, number in enumerate(history.wish):
         if (request := term_requests.get(number)) is not None:
-            request_counts = Counter(requests=1, denied=int(history.result[row] == denied_code),
-                            asked_classrooms=request.classrooms, asked_labs=request.labs)  # fmt: skip
+            request_counts = Counter(
+                requests=1,
+                denied=int(history.result[row] == denied_code),
+                asked_classrooms=request.classrooms,
+                asked_labs=request.labs,
+            )
             counts[_program_key(history, row)].update(request_counts)
     if term in history.terms:
         labs = {room.id for room in history.terms[term].catalog.single_rooms if room.kind == LAB}
@@ -158,12 +162,14 @@ def _rows_by_program(
     extra_fields = _extra_fields_by_program(history, sections)
     return {
         key: {
-            "faculty": history.faculties[key[0]], "program": name,
-            **{column: counts[key][column] for column in COLUMNS[2:-1]}, "alike": names[key[0]].similar_names(name),
+            "faculty": history.faculties[key[0]],
+            "program": name,
+            **{column: counts[key][column] for column in COLUMNS[2:-1]},
+            "alike": names[key[0]].similar_names(name),
             **extra_fields.get(key, {}),
         }
         for key, name in sorted(history.programs.items())
-    }  # fmt: skip
+    }
 
 
 def _extra_fields_by_program(

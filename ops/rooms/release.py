@@ -52,8 +52,14 @@ class _Transaction(NamedTuple):
 
 @click.command()
 @click.argument("transaction", type=NAME)
-@click.option("--faculty", "faculty_id", type=FACULTY_ID, required=True, metavar="ID",
-              help="The faculty that owns the transaction.")  # fmt: skip
+@click.option(
+    "--faculty",
+    "faculty_id",
+    type=FACULTY_ID,
+    required=True,
+    metavar="ID",
+    help="The faculty that owns the transaction.",
+)
 @click.option("--room", type=NAME, help="Release only this room and keep the others.")
 @click.option("--term", type=NAME, help="With --room: the term (default: the transaction's).")
 @scope_options

@@ -55,8 +55,11 @@ class RebuiltState(NamedTuple):
 @click.command()
 @log_options
 @at_option
-@click.option("--since", type=LOG_POINT,
-              help="Show what changed after this event, or from the start of this day, minute or second.")  # fmt: skip
+@click.option(
+    "--since",
+    type=LOG_POINT,
+    help="Show what changed after this event, or from the start of this day, minute or second.",
+)
 @click.option("--quick", is_flag=True, help="Check the rules only in the terms shown and those that overlap them.")
 @add_filter_options
 @output_option(TABLE, JSON, CSV, XLSX)

@@ -149,10 +149,16 @@ def _read_request_file(
     new_faculties: FacultiesToAdd,
 ) -> RequestImport:
     read = partial(
-        read_requests, term=term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
-        apart=options.apart, first_day=options.first and options.first.date(), details=details,
+        read_requests,
+        term=term,
+        faculty_id=faculty_id,
+        columns=options.columns,
+        sheets=options.sheets,
+        apart=options.apart,
+        first_day=options.first and options.first.date(),
+        details=details,
         duration=options.duration,
-    )  # fmt: skip
+    )
     parsed_file = read_import_file(file, partial(new_faculties.read, read), ask=not options.yes)
     if options.cross_listed:
         parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
@@ -178,9 +184,16 @@ def _describe_pending(parsed_file: RequestImport, preview: ListPreview | None, t
 
 def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
     return ImportOptions(
-        options.again, options.replaces, options.in_order, options.ignore_order, options.move, since=target.since,
-        list_name=options.list_name or "", adopts=bool(options.replaces), releases_missing=options.release_missing,
-    )  # fmt: skip
+        options.again,
+        options.replaces,
+        options.in_order,
+        options.ignore_order,
+        options.move,
+        since=target.since,
+        list_name=options.list_name or "",
+        adopts=bool(options.replaces),
+        releases_missing=options.release_missing,
+    )
 
 
 def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
@@ -256,9 +269,11 @@ class _Terminal:
         mismatches, causes = submission.mismatches, []
         if mismatches:
             causes = query_longest_log(
-                self.target.cluster, RequestHistory(),
-                lambda history: [find_mismatch_cause(history, mismatch) for mismatch in mismatches], quiet=True,
-            )  # fmt: skip
+                self.target.cluster,
+                RequestHistory(),
+                lambda history: [find_mismatch_cause(history, mismatch) for mismatch in mismatches],
+                quiet=True,
+            )
         print_mismatches(mismatches, causes)
         self.mismatch_count += len(mismatches)
         if submission.moves_refused is not None:
@@ -299,10 +314,13 @@ def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> 
     """Submit all requests, print the results and return the exit status."""
     parsed_file, start_s = terminal.parsed_file, time.monotonic()
     submission: BulkSubmission = BulkSubmission(
-        parsed_file.requests, terminal.target, preview, operator=OPERATOR,
+        parsed_file.requests,
+        terminal.target,
+        preview,
+        operator=OPERATOR,
         pauses_on_mismatch=not terminal.yes or bool(preview and (preview.plan or preview.planned_rooms)),
         progress=lambda sent_count: terminal.line.show(f"Sent {sent_count} of {submission.total}"),
-    )  # fmt: skip
+    )
     send_import(submission, terminal, is_unattended=terminal.yes)
     report = ImportReport(parsed_file, preview, _SAY, submission)
     if output == JSON:
@@ -347,9 +365,13 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
 
 
 def _print_preview(
-    file: Path, parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str], *,
+    file: Path,
+    parsed_file: RequestImport,
+    preview: ListPreview | None,
+    faculties: Mapping[int, str],
+    *,
     keeps_rooms: bool,
-) -> None:  # fmt: skip
+) -> None:
     report = ImportReport(parsed_file, preview, _SAY)
     echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
     if preview is not None:
@@ -395,21 +417,33 @@ def _print_requests(
 
 def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
     return {
-        "line": result.line, "program": row.program, "group": row.group, "hours": row.typed,
-        "keeps": abbreviate_room_ids(result.rooms), "why": result.reason,
-    }  # fmt: skip
+        "line": result.line,
+        "program": row.program,
+        "group": row.group,
+        "hours": row.typed,
+        "keeps": abbreviate_room_ids(result.rooms),
+        "why": result.reason,
+    }
 
 
 def _request_row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
     requirements = request.fit or ANY
     seats, needs, preferences, hours, group, weeks, *_ = requirements
     return {
-        "line": request.line, "faculty": faculties[request.faculty_id], "program": request.program,
-        "group": group or None, "classrooms": request.classrooms, "labs": request.labs, "seats": seats or None,
-        "hours": format_hours_compactly(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
-        "needs": ", ".join(needs) or None, "wishes": ", ".join(preferences) or None,
-        "dates": dates or None, "also": ", ".join(requirements.also) or None,
-    }  # fmt: skip
+        "line": request.line,
+        "faculty": faculties[request.faculty_id],
+        "program": request.program,
+        "group": group or None,
+        "classrooms": request.classrooms,
+        "labs": request.labs,
+        "seats": seats or None,
+        "hours": format_hours_compactly(hours) or None,
+        "weeks": ", ".join(week_texts(weeks)) or None,
+        "needs": ", ".join(needs) or None,
+        "wishes": ", ".join(preferences) or None,
+        "dates": dates or None,
+        "also": ", ".join(requirements.also) or None,
+    }
 
 
 def _format_request_dates(requirements: Requirements | None, calendar: TermCalendar | None) -> str:

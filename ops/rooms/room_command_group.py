@@ -9,17 +9,20 @@ from ops.terminal.lazy_group import LazyGroup
 _CORRECTIONS = "ops.rooms.corrections"
 
 
-@click.group(cls=LazyGroup, lazy={
-    "check": "ops.rooms.room_file_check:check",
-    "close": f"{_CORRECTIONS}:close",
-    "list": "ops.rooms.room_list:list_rooms",
-    "move": f"{_CORRECTIONS}:move",
-    "reopen": f"{_CORRECTIONS}:reopen",
-    "swap": f"{_CORRECTIONS}:swap",
-    "undo": f"{_CORRECTIONS}:undo",
-    "use": "ops.rooms.room_use:use",
-    "week": "ops.rooms.room_week:week",
-})  # fmt: skip
+@click.group(
+    cls=LazyGroup,
+    lazy={
+        "check": "ops.rooms.room_file_check:check",
+        "close": f"{_CORRECTIONS}:close",
+        "list": "ops.rooms.room_list:list_rooms",
+        "move": f"{_CORRECTIONS}:move",
+        "reopen": f"{_CORRECTIONS}:reopen",
+        "swap": f"{_CORRECTIONS}:swap",
+        "undo": f"{_CORRECTIONS}:undo",
+        "use": "ops.rooms.room_use:use",
+        "week": "ops.rooms.room_week:week",
+    },
+)
 def room() -> None:
     """List a term's rooms, correct their allocations, and validate room files.
 

@@ -47,12 +47,14 @@ def check(
         file, columns, kinds, sheets, load_faculty_names(cluster.directory, cluster.config_file)
     )
     if output == JSON:
-        print_json({
-            "rooms": [room._asdict() | {"kept_for": list(map(str, room.kept_for))} for room in room_import.rooms],
-            "columns": [column._asdict() for column in room_import.columns],
-            "notes": diagnostics_to_json(room_import.notes),
-            "problems": diagnostics_to_json(room_import.problems),
-        })  # fmt: skip
+        print_json(
+            {
+                "rooms": [room._asdict() | {"kept_for": list(map(str, room.kept_for))} for room in room_import.rooms],
+                "columns": [column._asdict() for column in room_import.columns],
+                "notes": diagnostics_to_json(room_import.notes),
+                "problems": diagnostics_to_json(room_import.problems),
+            }
+        )
     else:
         print_room_file_summary(file, room_import)
     raise click.exceptions.Exit(OK if room_import.catalog is not None else REFUSED)

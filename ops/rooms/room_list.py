@@ -56,8 +56,14 @@ APPENDED_COLUMNS = ("also", "dates", "closed", "other_terms")
 @click.option("--taken", is_flag=True, help="Only rooms that are allocated or held for a proposal.")
 @click.option("--when", metavar="HOURS", help="Show the state at these times: 'Tu 10-12' or 'Oct 14 10-12'.")
 @click.option("--seats", type=click.IntRange(1, SEATS_MAX), help="Only rooms with at least this many seats.")
-@click.option("--need", "needs", type=NAME, multiple=True, metavar="LABEL",
-              help="Only rooms with this label, which may be a building. May be repeated.")  # fmt: skip
+@click.option(
+    "--need",
+    "needs",
+    type=NAME,
+    multiple=True,
+    metavar="LABEL",
+    help="Only rooms with this label, which may be a building. May be repeated.",
+)
 @whole_term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def list_rooms(
@@ -108,12 +114,13 @@ def list_rooms(
 
     all_rows = query_longest_log(cluster, RequestHistory(), build_room_rows, at=at)
     selected_rows = [
-        row for row in all_rows
+        row
+        for row in all_rows
         if (not free or row["state"] == FREE)
         and (not taken or row["transaction"] is not None or row["state"] in (HELD, TAKEN))
         and (row["seats"] or 0) >= (seats or 0)
         and all(has_feature(need, row["id"], row["building"], row["labels"]) for need in needs)
-    ]  # fmt: skip
+    ]
     if output == JSON:
         print_rows(selected_rows, COLUMNS, output)
     else:
@@ -157,10 +164,15 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
         hidden.add("labels")
     hidden |= {column for column in ("kept_for", "group", "hours") if not any(row[column] for row in selected_rows)}
     rows = [
-        {**row, "labels": ", ".join(row["labels"]), "kept_for": "; ".join(row["kept_for"]),
-         "hours": ", ".join(row["hours"]), "also": "; ".join(row.get("also", ())) or None}
+        {
+            **row,
+            "labels": ", ".join(row["labels"]),
+            "kept_for": "; ".join(row["kept_for"]),
+            "hours": ", ".join(row["hours"]),
+            "also": "; ".join(row.get("also", ())) or None,
+        }
         for row in selected_rows
-    ]  # fmt: skip
+    ]
     detail_columns = expand_detail_columns(rows)
     columns = [column for column in COLUMNS if column not in hidden]
     columns += [*non_empty_columns(rows, APPENDED_COLUMNS), *detail_columns]
@@ -200,10 +212,19 @@ def _room_bookings(room: Room, bookings: Mapping[str, Sequence[Booking]], hours:
 def _room_row(state: RoomState) -> dict[str, Any]:
     room = state.room
     return {
-        "id": room.id, "kind": room.kind, "building": room.building, "seats": room.seats or None, "labels": room.labels,
-        "state": state.state, "faculty": None, "program": None, "transaction": None,
-        "kept_for": tuple(map(str, room.kept_for)), "group": None, "hours": [],
-    }  # fmt: skip
+        "id": room.id,
+        "kind": room.kind,
+        "building": room.building,
+        "seats": room.seats or None,
+        "labels": room.labels,
+        "state": state.state,
+        "faculty": None,
+        "program": None,
+        "transaction": None,
+        "kept_for": tuple(map(str, room.kept_for)),
+        "group": None,
+        "hours": [],
+    }
 
 
 def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any]:

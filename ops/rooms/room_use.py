@@ -26,8 +26,13 @@ OF_ROOM: Final = ("building", "kind", "seats")
 @click.command()
 @log_options
 @click.option("--by", type=click.Choice(BY), default=BUILDING, show_default=True, help="How to group the rows.")
-@click.option("--when", metavar="HOURS", default="Mon-Fri 8-20", show_default=True,
-              help="The weekly hours during which rooms are available.")  # fmt: skip
+@click.option(
+    "--when",
+    metavar="HOURS",
+    default="Mon-Fri 8-20",
+    show_default=True,
+    help="The weekly hours during which rooms are available.",
+)
 @term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def use(

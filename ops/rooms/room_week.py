@@ -211,9 +211,10 @@ def _week_rows_and_notes(
 def _selected_room_mask(catalog: Catalog, filters: TimetableFilters) -> int:
     """Return the bitmask of the single rooms that the filters select."""
     return catalog.mask(
-        position for position, room in enumerate(catalog.rooms)
+        position
+        for position, room in enumerate(catalog.rooms)
         if filters.room in (None, room.id) and filters.building in (None, room.building)
-    )  # fmt: skip
+    )
 
 
 def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today: date | None) -> Iterator[str]:

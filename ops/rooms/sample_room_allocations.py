@@ -30,8 +30,9 @@ def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: R
         list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
         echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
-            f"so list them on a server with `{list_command}`", err=True,
-        )  # fmt: skip
+            f"so list them on a server with `{list_command}`",
+            err=True,
+        )
         return ReplyDetails({"released": None}, ())
     lines = [f"released     {describe_allocation(lifecycle)}" for lifecycle in released_requests]
     return ReplyDetails({"released": list(map(_allocation_json_fields, released_requests))}, lines)
@@ -45,9 +46,12 @@ def describe_allocation(lifecycle: RequestLifecycle) -> str:
 
 def _allocation_json_fields(lifecycle: RequestLifecycle) -> dict[str, Any]:
     return {
-        "transaction_id": lifecycle.transaction_id, "faculty_id": lifecycle.faculty_id, "program": lifecycle.program,
-        "group": lifecycle.group or None, "rooms": list(lifecycle.rooms),
-    }  # fmt: skip
+        "transaction_id": lifecycle.transaction_id,
+        "faculty_id": lifecycle.faculty_id,
+        "program": lifecycle.program,
+        "group": lifecycle.group or None,
+        "rooms": list(lifecycle.rooms),
+    }
 
 
 def _allocations_released_by(seq: int, history: RequestHistory) -> Sequence[RequestLifecycle]:

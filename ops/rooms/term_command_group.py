@@ -7,13 +7,16 @@ import click
 from ops.terminal.lazy_group import LazyGroup
 
 
-@click.group(cls=LazyGroup, lazy={
-    "close": "ops.rooms.term_close:close",
-    "dates": "ops.rooms.term_dates:term_dates",
-    "list": "ops.rooms.allocations:list_terms",
-    "open": "ops.rooms.term_open:open_term",
-    "use": "ops.rooms.term_use:use",
-})  # fmt: skip
+@click.group(
+    cls=LazyGroup,
+    lazy={
+        "close": "ops.rooms.term_close:close",
+        "dates": "ops.rooms.term_dates:term_dates",
+        "list": "ops.rooms.allocations:list_terms",
+        "open": "ops.rooms.term_open:open_term",
+        "use": "ops.rooms.term_use:use",
+    },
+)
 def term() -> None:
     """List terms, open a term with a room file, set its dates, make it the current one, or close a finished term.
 

@@ -45,18 +45,37 @@ SHOWN_MAX: Final = 20
 @click.argument("name", metavar="TERM", type=NAME)
 @click.argument("first", type=parse_date_option, required=False)
 @click.argument("last", type=parse_date_option, required=False)
-@click.option("--pause", "breaks", type=parse_break_option, multiple=True, metavar='"DATE[..DATE] NAME"',
-              help="Add a break, such as a holiday or an exam week. May be repeated.")  # fmt: skip
-@click.option("--drop-pause", "drops", type=parse_date_option, multiple=True, metavar="DATE",
-              help="Remove the break that begins on this day. May be repeated.")  # fmt: skip
+@click.option(
+    "--pause",
+    "breaks",
+    type=parse_break_option,
+    multiple=True,
+    metavar='"DATE[..DATE] NAME"',
+    help="Add a break, such as a holiday or an exam week. May be repeated.",
+)
+@click.option(
+    "--drop-pause",
+    "drops",
+    type=parse_date_option,
+    multiple=True,
+    metavar="DATE",
+    help="Remove the break that begins on this day. May be repeated.",
+)
 @dry_run_option
 @as_option
 @cluster_options
 @output_option(TABLE, JSON)
 def term_dates(
-    name: str, first: date | None, last: date | None, breaks: tuple[Break, ...], drops: tuple[date, ...],
-    is_dry_run: bool, principal: Principal, cluster: ClusterOptions, output: str,
-) -> None:  # fmt: skip
+    name: str,
+    first: date | None,
+    last: date | None,
+    breaks: tuple[Break, ...],
+    drops: tuple[date, ...],
+    is_dry_run: bool,
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+) -> None:
     """Show or set the first day, last day and breaks of TERM.
 
     Dates are written YYYY-MM-DD, and ranges include both ends. Weekly meetings do not take place during a break, so
@@ -90,10 +109,13 @@ def term_dates(
     if is_dry_run:
         _preview_and_exit(command, cluster, output)
     retry_command = pasteable_command(
-        "term dates", [name, *filter(None, (start, end))],
+        "term dates",
+        [name, *filter(None, (start, end))],
         *(pasteable_option("--pause", format_term_break(term_break)) for term_break in breaks),
-        *(pasteable_option("--drop-pause", day) for day in drops), cluster.cluster_flag, principal_retry_option(principal),
-    )  # fmt: skip
+        *(pasteable_option("--drop-pause", day) for day in drops),
+        cluster.cluster_flag,
+        principal_retry_option(principal),
+    )
     options = ReplyOptions(retry_command, cluster.cluster_flag, output)
     send_and_print_reply(
         cluster.load_configuration(),

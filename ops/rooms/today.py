@@ -45,9 +45,14 @@ SHOWN: Final = 5
 @click.option("--all", "show_all", is_flag=True, help=f"List every row in the table, not just {SHOWN} of each kind.")
 @output_option(TABLE, JSON, CSV, XLSX)
 def today(
-    cluster: ClusterOptions, term: str | None, on: datetime | None, faculty_id: int | None, free: bool, show_all: bool,
+    cluster: ClusterOptions,
+    term: str | None,
+    on: datetime | None,
+    faculty_id: int | None,
+    free: bool,
+    show_all: bool,
     output: str,
-) -> None:  # fmt: skip
+) -> None:
     """Show what needs a decision: sections that lack a room on some or all dates, sections over capacity, closed
     rooms, and rooms that two terms were given at once. Past dates are left out, as are denied requests after
     `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
@@ -124,13 +129,22 @@ def _pending_decision_rows(
     empty = dict.fromkeys(COLUMNS)
     for section in overview.pending.sections:
         if faculty_id in (None, section.faculty_id):
-            yield empty | _date_range_fields(section.when, overview.today) | {
-                "kind": section.kind, "section": section.name, "seats": section.fit.seats or None,
-                "hours": hour_texts(section.fit.hours), "room": section.room and section.room.id,
-                "room_seats": section.room and section.room.seats, "larger_room": section.larger and section.larger.id,
-                "faculty_id": section.faculty_id, "transaction": section.transaction_id,
-                "detail": section_problem_in_words(section, translate),
-            }  # fmt: skip
+            yield (
+                empty
+                | _date_range_fields(section.when, overview.today)
+                | {
+                    "kind": section.kind,
+                    "section": section.name,
+                    "seats": section.fit.seats or None,
+                    "hours": hour_texts(section.fit.hours),
+                    "room": section.room and section.room.id,
+                    "room_seats": section.room and section.room.seats,
+                    "larger_room": section.larger and section.larger.id,
+                    "faculty_id": section.faculty_id,
+                    "transaction": section.transaction_id,
+                    "detail": section_problem_in_words(section, translate),
+                }
+            )
     for closure in overview.pending.closures:
         common_fields = (
             empty | _date_range_fields(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}

@@ -98,14 +98,21 @@ def sheet_option(command: Command) -> Command:
         context.meta["aulario.all_sheets"] = ("*",) if is_set else ()
 
     all_sheets = click.option(
-        "--all-sheets", is_flag=True, is_eager=True, expose_value=False, callback=store_all_sheets_flag,
+        "--all-sheets",
+        is_flag=True,
+        is_eager=True,
+        expose_value=False,
+        callback=store_all_sheets_flag,
         help="Read all sheets that have the same columns.",
-    )  # fmt: skip
+    )
     sheet = click.option(
-        "--sheet", "sheets", multiple=True, metavar="NAME",
+        "--sheet",
+        "sheets",
+        multiple=True,
+        metavar="NAME",
         callback=lambda context, _, names: names + context.meta["aulario.all_sheets"],
         help="Read this sheet instead of the longest one. Repeat to combine several sheets.",
-    )  # fmt: skip
+    )
     return sheet(all_sheets(command))
 
 

@@ -40,9 +40,13 @@ def output_option(*formats: str) -> Callable[[Command], Command]:
     """Return the click option `-o`, which selects one of these output formats. The first is the default."""
     guarded = " In csv, text that starts with = + - or @ is prefixed with an apostrophe." if CSV in formats else ""
     return click.option(
-        "-o", "--output", type=click.Choice(formats), default=formats[0], show_default=True,
+        "-o",
+        "--output",
+        type=click.Choice(formats),
+        default=formats[0],
+        show_default=True,
         help=f"Output format.{guarded}",
-    )  # fmt: skip
+    )
 
 
 def print_json(value: object) -> None:

@@ -117,8 +117,11 @@ def _pattern_in_words(
     hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
     # A range ends at a meeting of the same pattern that is not affected.
     candidates = {day for day, *times in all_meetings if day.weekday() in weekdays and times == [start, end]}
-    runs = [list(run) for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)
-            if is_selected]  # fmt: skip
+    runs = [
+        list(run)
+        for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)
+        if is_selected
+    ]
     ranges = join_with_and([date_range_in_words(run[0], run[-1], translate) for run in runs], translate)
     return translate("effects.pattern", hours=hours_in_words(hours, translate), dates=ranges, count=len(days))
 

@@ -14,9 +14,13 @@ ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
 _OWN_REASONS: Final = {
-    SAMPLES_REPLACED: "story.samples_replaced", ROW_CHANGED: "story.row_changed", HOURS_CHANGED: "story.hours_changed",
-    ROW_MISSING: "story.row_missing", MOVED_FOR_LIST: "story.moved_for_list", IMPORT_UNDONE: "story.import_undone",
-}  # fmt: skip
+    SAMPLES_REPLACED: "story.samples_replaced",
+    ROW_CHANGED: "story.row_changed",
+    HOURS_CHANGED: "story.hours_changed",
+    ROW_MISSING: "story.row_missing",
+    MOVED_FOR_LIST: "story.moved_for_list",
+    IMPORT_UNDONE: "story.import_undone",
+}
 """The translation key of each reason."""
 
 

@@ -69,9 +69,12 @@ def meetings_in_words(row: PreviewRow, translate: Translations) -> Iterator[str]
 
 
 def reason_in_words(
-    row: PreviewRow, result: Result | Res | None, shortage: Unassigned | None, calendar: TermCalendar | None,
+    row: PreviewRow,
+    result: Result | Res | None,
+    shortage: Unassigned | None,
+    calendar: TermCalendar | None,
     translate: Translations,
-) -> str:  # fmt: skip
+) -> str:
     """Say why a row has no room, or is not applied."""
     bookings = allocations_in_words(row.former, calendar, translate)
     if row.conflict is not None:

@@ -48,9 +48,10 @@ def blocked_room_rows(
     calendar = term.calendar_at(seq)
     closures = {
         term.catalog.ids[room]: (dates_in_words(use.dated_times(calendar), translate), use.term)
-        for use in uses_in_other_terms(history, term, seq) if use.holder is None
+        for use in uses_in_other_terms(history, term, seq)
+        if use.holder is None
         for room in positions_in(use.rooms & ~term.closed_rooms_during(seq, lifecycle.hours))
-    }  # fmt: skip
+    }
     for room, closure in limited_closures(history, lifecycle.term, seq).items():
         closures.setdefault(room, (dates_in_words(closure.when, translate), ""))
     return [_blocked_room_row(group, translate, calendar, closures) for group in groups]
@@ -85,6 +86,12 @@ def _blocked_room_row(
 def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
     """Describe a remedy as one sentence."""
     return translate(
-        f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=abbreviate_room_ids(remedy.rooms), seats=remedy.seats,
-        hours=hours_with_full_day_names(remedy.hours, translate), feature=remedy.feature, other=remedy.other, to=remedy.to,
-    )  # fmt: skip
+        f"shortfall.{remedy.kind}",
+        count=len(remedy.rooms),
+        rooms=abbreviate_room_ids(remedy.rooms),
+        seats=remedy.seats,
+        hours=hours_with_full_day_names(remedy.hours, translate),
+        feature=remedy.feature,
+        other=remedy.other,
+        to=remedy.to,
+    )

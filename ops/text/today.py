@@ -65,8 +65,11 @@ def _times_in_words(section: PendingSection, translate: Translations) -> str:
     if has_weeks_per_meeting(section.fit.times):
         return meetings_in_words(section.when, translate)
     if section.fit.weeks and section.when.calendar is not None and len(section.when.occurrences()) == 1:
-        return translate("today.once", date=date_in_words(section.when.occurrences()[0].day, translate),
-                   hours=hours_in_words(section.fit.hours, translate))  # fmt: skip
+        return translate(
+            "today.once",
+            date=date_in_words(section.when.occurrences()[0].day, translate),
+            hours=hours_in_words(section.fit.hours, translate),
+        )
     return hours_in_words(section.fit.times, translate) or translate("reason.all_week")
 
 

@@ -91,8 +91,14 @@ def web(
 
 @web.command()
 @directory_option
-@click.option("--as", "principals", type=parse_principal, multiple=True, metavar="PRINCIPAL",
-              help="Act only as this principal; repeatable (default: all keys on this machine).")  # fmt: skip
+@click.option(
+    "--as",
+    "principals",
+    type=parse_principal,
+    multiple=True,
+    metavar="PRINCIPAL",
+    help="Act only as this principal; repeatable (default: all keys on this machine).",
+)
 def link(directory: Path, principals: tuple[Principal, ...]) -> None:
     """Print a single-use sign-in link that is valid for ten minutes.
 
@@ -161,9 +167,11 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     [(kind, text)] = subjects
     config = load_configuration(directory, None)
     name, terms = query_longest_log(
-        ClusterOptions(directory), RequestHistory(),
-        lambda history: (find_feed_subject(history, kind, text, history.terms), feed_terms(history)), quiet=True,
-    )  # fmt: skip
+        ClusterOptions(directory),
+        RequestHistory(),
+        lambda history: (find_feed_subject(history, kind, text, history.terms), feed_terms(history)),
+        quiet=True,
+    )
     if name is None:
         raise CommandExit(f"there is no {kind} {text}", USAGE)
     feed, path, is_shared = open_grant_store(config, directory).create_feed(kind, name)

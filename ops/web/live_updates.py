@@ -149,9 +149,12 @@ class LiveUpdateHub:
         if self._frames_until_all_refreshed:
             self._has_changes.set()  # keep the fast pace for the pages that wait for their turn
         frame = {
-            "place": self.current_cursor, "state": freshness_to_dict(self._get_freshness()), "changes": _collapse_updates(pending_updates),
-            "turn": self._next_frame_number % turns, "turns": turns,
-        }  # fmt: skip
+            "place": self.current_cursor,
+            "state": freshness_to_dict(self._get_freshness()),
+            "changes": _collapse_updates(pending_updates),
+            "turn": self._next_frame_number % turns,
+            "turns": turns,
+        }
         self._recent_frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
         emitted, self._frame_emitted = self._frame_emitted, asyncio.Event()
         emitted.set()

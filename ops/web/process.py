@@ -119,10 +119,18 @@ def serve(
         app = with_proxy_scheme(app)
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
     settings = uvicorn.Config(
-        app, log_config=None, access_log=False, server_header=False, proxy_headers=False,
-        ws="websockets-sansio", ws_per_message_deflate=False, ws_max_size=MESSAGE_BYTES_MAX,
-        ws_ping_interval=PING_S, ws_ping_timeout=PONG_WITHIN_S,
-        timeout_graceful_shutdown=GRACE_S, timeout_keep_alive=KEEP_ALIVE_S,
-    )  # fmt: skip
+        app,
+        log_config=None,
+        access_log=False,
+        server_header=False,
+        proxy_headers=False,
+        ws="websockets-sansio",
+        ws_per_message_deflate=False,
+        ws_max_size=MESSAGE_BYTES_MAX,
+        ws_ping_interval=PING_S,
+        ws_ping_timeout=PONG_WITHIN_S,
+        timeout_graceful_shutdown=GRACE_S,
+        timeout_keep_alive=KEEP_ALIVE_S,
+    )
     with serve_monitoring_endpoints(config, interface, follower), suppress(KeyboardInterrupt):
         _WebServer(settings, hub).run(listeners)

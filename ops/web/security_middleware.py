@@ -23,10 +23,15 @@ _IP_HOST: Final = re.compile(r"(?:(?P<ipv4>[0-9.]+)|\[(?P<ipv6>[0-9a-f]*:[0-9a-f
 _PORT_MAX: Final = 65_535
 _SAFE_METHODS: Final = ("GET", "HEAD", "OPTIONS")
 _SAME_ORIGIN_SOURCES: Final = ("script", "style", "font", "img", "connect")
-_POLICY: Final = "; ".join([
-    "default-src 'none'", *(f"{kind}-src 'self'" for kind in _SAME_ORIGIN_SOURCES),
-    "form-action 'self'", "base-uri 'none'", "frame-ancestors 'none'",
-])  # fmt: skip
+_POLICY: Final = "; ".join(
+    [
+        "default-src 'none'",
+        *(f"{kind}-src 'self'" for kind in _SAME_ORIGIN_SOURCES),
+        "form-action 'self'",
+        "base-uri 'none'",
+        "frame-ancestors 'none'",
+    ]
+)
 _HEADERS: Final = {
     "Content-Security-Policy": _POLICY,
     "Cross-Origin-Opener-Policy": "same-origin",

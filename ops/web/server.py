@@ -171,14 +171,23 @@ def render_template(request: Request, template: str, status: int = 200, **values
     enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
     current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
     common_values = {
-        "translate": texts.translate_html, "words": texts.table, "number": texts.format_number,
-        "clock": format_time_of_day, "day": format_local_date, "moment": format_date_and_time, "zone": zone_name(),
-        "person": person, "asked_for": request.query_params,
-        "state": freshness_to_dict(site.freshness()), "place": site.hub.current_cursor,
+        "translate": texts.translate_html,
+        "words": texts.table,
+        "number": texts.format_number,
+        "clock": format_time_of_day,
+        "day": format_local_date,
+        "moment": format_date_and_time,
+        "zone": zone_name(),
+        "person": person,
+        "asked_for": request.query_params,
+        "state": freshness_to_dict(site.freshness()),
+        "place": site.hub.current_cursor,
         "navigation": [(entry, entry == current_entry) for entry in entries],
-        "language": texts.language, "languages": LANGUAGES, "here": sessions.path_and_query(request.url),
+        "language": texts.language,
+        "languages": LANGUAGES,
+        "here": sessions.path_and_query(request.url),
         "search": next((part.search for part in site.parts if part.search), None),
-    }  # fmt: skip
+    }
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 
 
@@ -220,8 +229,11 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
     app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
     environment = Environment(
         loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
-        autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True,
-    )  # fmt: skip
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
     environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
     return environment
 

@@ -68,9 +68,14 @@ class SharedRefreshMiddleware:
         if (person := current_user(request)) is None or scope["path"].startswith(self._exempt_prefixes):
             return None
         return _RenderingKey(
-            self._live_update_hub.version, scope["scheme"], request.headers.get("host", ""), scope["path"], scope["query_string"],
-            preferred_language(request), person.speaks_as,
-        )  # fmt: skip
+            self._live_update_hub.version,
+            scope["scheme"],
+            request.headers.get("host", ""),
+            scope["path"],
+            scope["query_string"],
+            preferred_language(request),
+            person.speaks_as,
+        )
 
     async def _render_view(self, scope: Scope, view: _RenderingKey) -> list[Message]:
         headers = Headers({"host": view.host, "accept-language": view.language, REFRESH_HEADER: "1"}).raw

@@ -250,10 +250,20 @@ class PlacementChange(NamedTuple):
 
 
 @added_fields(
-    "first", "last", "dates", "cancels", "skips_breaks", "details", "origin",
-    "schedule", "since", "term_start", "cancelled", "earlier_seats",
+    "first",
+    "last",
+    "dates",
+    "cancels",
+    "skips_breaks",
+    "details",
+    "origin",
+    "schedule",
+    "since",
+    "term_start",
+    "cancelled",
+    "earlier_seats",
     later=[("restores", "needs", "name", "series")],
-)  # fmt: skip
+)
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
 

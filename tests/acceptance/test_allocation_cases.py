@@ -71,8 +71,9 @@ def test_latency_metrics_agree_with_the_time_measured_by_the_client(
     running.kill(backup["pid"], signal.SIGSTOP)  # delays the commit by a time that the test measures
     try:
         sent_s = time.monotonic()
-        program.send({"programa": "Física", "salones": 1, "laboratorios": 0, "semestre": term,
-                      "transaction_id": transaction_id})  # fmt: skip
+        program.send(
+            {"programa": "Física", "salones": 1, "laboratorios": 0, "semestre": term, "transaction_id": transaction_id}
+        )
         wait_for(lambda: is_written(Path(server["data"]), transaction_id, server["seq"]), "the primary has decided")
         decided_s = time.monotonic()
         time.sleep(0.1)
@@ -155,10 +156,15 @@ def test_cp02_concurrent_requests_of_both_patterns_get_distinct_rooms(
         program = clients.req(faculty["endpoint"], ENCODINGS[number % 2])
         transaction_id = new_id()
         pending[transaction_id] = (faculty["id"], program, 7 + number % 2)
-        program.send({
-            "programa": f"Programa {number}", "salones": 7 + number % 2, "laboratorios": 2,
-            "semestre": term, "transaction_id": transaction_id,
-        })  # fmt: skip
+        program.send(
+            {
+                "programa": f"Programa {number}",
+                "salones": 7 + number % 2,
+                "laboratorios": 2,
+                "semestre": term,
+                "transaction_id": transaction_id,
+            }
+        )
     direct_clients = {pattern: clients.peer(pattern, running.active()["requests"], JSON) for pattern in PATTERNS}
     for client in direct_clients.values():
         request = sol(term, 3, 1)
@@ -209,7 +215,8 @@ def test_cp04_lab_shortage_uses_mobile_labs_then_is_denied_with_an_alert(
     assert ask(1, 0)["status"] == "DENIED"
 
     alerts = [
-        event["body"]["code"] for event in export(Path(running.active()["data"]))
+        event["body"]["code"]
+        for event in export(Path(running.active()["data"]))
         if event["type"] == "AlertRaised" and event["body"]["term"] == term
-    ]  # fmt: skip
+    ]
     assert alerts == ["LABS_EXHAUSTED", "NOT_ENOUGH_ROOMS"]

@@ -107,8 +107,10 @@ def test_3_all_users_and_advertisers_can_publish_at_the_same_time(chat: RunningC
         groups = [f"q3 {number}" for number in range(6)]
         users = {f"q3-user-{number}": [group] for number, group in enumerate(groups[:3])}
         async with party(chat, users | {"q3-rest": groups[3:]}, advertisers=["q3-a", "q3-b"]) as clients:
-            writers = [*(clients.users[name].person.caller for name in users),
-                       *(advertiser.caller for advertiser in clients.advertisers.values())]  # fmt: skip
+            writers = [
+                *(clients.users[name].person.caller for name in users),
+                *(advertiser.caller for advertiser in clients.advertisers.values()),
+            ]
             locks, renewals = [], []
             for writer, group in zip(writers, groups, strict=False):
                 locks.append(await writer.ask(LOCKS, Lock(group), WITHIN_S))
@@ -199,9 +201,11 @@ def test_12_content_filter_saves_the_most_deliveries_when_following_one_user() -
         "all messages": count_unwanted(groups, lambda *_: True),
     }
     assert saved_deliveries == {
-        "all messages of one user": 9, "all adverts in one group": 3, "all messages in some groups": 0,
+        "all messages of one user": 9,
+        "all adverts in one group": 3,
+        "all messages in some groups": 0,
         "all messages": 0,
-    }  # fmt: skip
+    }
 
 
 def test_13_only_users_and_censors_renew_subscription_leases(chat: RunningChat) -> None:

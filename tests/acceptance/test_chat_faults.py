@@ -157,8 +157,12 @@ def test_slow_client_can_count_the_messages_it_missed(chat: RunningChat) -> None
         users = {name: ["unread"] for name in ("ana", "luis")}
         async with party(chat, users) as clients:
             received_numbers: list[int] = []
-            slow_client = RpcClient(chat.config, clients.users["luis"].person.caller.who, clients.sockets,
-                            lambda _, number: received_numbers.append(number))  # fmt: skip
+            slow_client = RpcClient(
+                chat.config,
+                clients.users["luis"].person.caller.who,
+                clients.sockets,
+                lambda _, number: received_numbers.append(number),
+            )
             await slow_client.ask(MANAGER, Login())
             await clients.users["ana"].person.login()
             for number in range(300):

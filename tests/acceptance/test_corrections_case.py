@@ -121,9 +121,12 @@ def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running
     keyboard, terminal = os.openpty()
     reopen = "room", "reopen", "A1", *day_options[:-1], "--from", "2026-09-07", "--until", "2026-09-08", *options
     with subprocess.Popen(
-        [sys.executable, "-m", "aulario", *map(str, reopen)], stdin=terminal, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, env=environ(),
-    ) as process:  # fmt: skip
+        [sys.executable, "-m", "aulario", *map(str, reopen)],
+        stdin=terminal,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env=environ(),
+    ) as process:
         question = b""
         while b"[Y/n]" not in question and (chunk := process.stdout.read1()):
             question += chunk

@@ -31,8 +31,9 @@ def test_cp05_backup_answers_when_the_primary_dies_right_after_a_request(
     program = clients.req(faculty["endpoint"])
     transaction_id = new_id()
     healed.kill(primary["pid"], signal.SIGSTOP)  # it will never read what is sent now
-    program.send({"programa": "Derecho", "salones": 7, "laboratorios": 2, "semestre": term,
-                  "transaction_id": transaction_id})  # fmt: skip
+    program.send(
+        {"programa": "Derecho", "salones": 7, "laboratorios": 2, "semestre": term, "transaction_id": transaction_id}
+    )
     wait_for(lambda: _in_flight(faculty["http"]) == 1, "a request that waits at the faculty")
     healed.kill(primary["pid"])
 
@@ -80,9 +81,12 @@ def test_cp08_requests_in_flight_during_failover_get_one_result_each(
     pending = []
     for faculty, number in itertools.product(healed.status()["faculties"], range(8)):
         request = {
-            "programa": f"Programa {number}", "salones": 7, "laboratorios": 2,
-            "semestre": term, "transaction_id": new_id(),
-        }  # fmt: skip
+            "programa": f"Programa {number}",
+            "salones": 7,
+            "laboratorios": 2,
+            "semestre": term,
+            "transaction_id": new_id(),
+        }
         encoding = ENCODINGS[number % 2]
         program = clients.req(faculty["endpoint"], encoding)
         program.send(request)

@@ -97,8 +97,9 @@ def test_cp10_lost_answer_and_outage_still_give_exactly_one_allocation(
     for relay in outage.requests:
         relay.drop_replies_after(lost_after.encode())
     program = clients.req(outage.faculty.endpoint)
-    program.send({"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term,
-                  "transaction_id": transaction_id})  # fmt: skip
+    program.send(
+        {"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term, "transaction_id": transaction_id}
+    )
     last_event_type = "Confirmed" if lost_after == "ACK" or outage.faculty.one_round_trip else "Reserved"
     wait_for(
         lambda: any(event["type"] == last_event_type for event in events_of(data_dir, transaction_id)),
@@ -124,8 +125,9 @@ def test_cp10_request_sent_during_an_outage_is_answered_after_it(
     wait_for(lambda: running.wait_alive(outage.faculty.http)["follows"] is None, "the faculty knows of no server")
     program = clients.req(outage.faculty.endpoint)
     transaction_id = new_id()
-    program.send({"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term,
-                  "transaction_id": transaction_id})  # fmt: skip
+    program.send(
+        {"programa": "Música", "salones": 7, "laboratorios": 2, "semestre": term, "transaction_id": transaction_id}
+    )
     wait_for(lambda: running.wait_alive(outage.faculty.http)["in_flight"] == 1, "the request waits at the faculty")
     outage.restore()
     (result,) = program.answers()

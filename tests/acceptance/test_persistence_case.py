@@ -17,8 +17,10 @@ from tests.process.wire_keys import WireKeys
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 def test_cp06_log_keeps_every_request_and_allocation_across_a_restart(tmp_path: Path, term: str, pattern: str) -> None:
     journal, directory = Journal(), tmp_path / "c"
-    granted_request, denied_request = ({"transaction_id": new_id(), "programa": "Historia", "semestre": term,
-                        "salones": salones, "laboratorios": 2} for salones in (7, 900))  # fmt: skip
+    granted_request, denied_request = (
+        {"transaction_id": new_id(), "programa": "Historia", "semestre": term, "salones": salones, "laboratorios": 2}
+        for salones in (7, 900)
+    )
     direct_request = sol(term, 8, 2)
     with cluster(directory, *SLOW) as first_run, wire_clients(WireKeys(first_run)) as clients:
         faculty = first_run.faculty(pattern)
@@ -58,8 +60,10 @@ def test_cp06_log_keeps_every_request_and_allocation_across_a_restart(tmp_path: 
         for request in (granted_request, denied_request, direct_request)
     }
     assert [[event["type"] for event in trace] for trace in traces.values()] == [
-        ["Reserved", "Confirmed"], ["Denied"], ["Reserved", "Rejected"],
-    ]  # fmt: skip
+        ["Reserved", "Confirmed"],
+        ["Denied"],
+        ["Reserved", "Rejected"],
+    ]
     reserved, confirmed = traces[granted_request["transaction_id"]]
     assert (reserved["body"]["classrooms"], confirmed["hash"]) == (results[0]["aulas"], results[0]["recibo"]["hash"])
     assert reserved["actor"] == f"faculty:{faculty['id']}"

@@ -19,9 +19,14 @@ def at_terminal(answers: str, *arguments: object) -> subprocess.CompletedProcess
         os.write(keyboard, answers.encode())
         return subprocess.run(
             [*command_prefix(), *map(str, arguments)],
-            cwd=REPOSITORY, env=environ(), stdin=terminal, capture_output=True, text=True, check=False,
+            cwd=REPOSITORY,
+            env=environ(),
+            stdin=terminal,
+            capture_output=True,
+            text=True,
+            check=False,
             timeout=WITHIN_S,
-        )  # fmt: skip
+        )
     finally:
         os.close(keyboard)
         os.close(terminal)

@@ -55,8 +55,19 @@ def test_a12_release_and_term_close_apply_once_across_failovers(
         return journal.saw(faculty["id"], clients.request(faculty["endpoint"], request, JSON))
 
     def release(result: dict[str, Any], *options: object) -> Any:
-        return aulario("release", result["transaction_id"], "--faculty", owner["id"], "--reason", REASON, "-o", "json",
-                       "--dir", running.directory, *options)  # fmt: skip
+        return aulario(
+            "release",
+            result["transaction_id"],
+            "--faculty",
+            owner["id"],
+            "--reason",
+            REASON,
+            "-o",
+            "json",
+            "--dir",
+            running.directory,
+            *options,
+        )
 
     first = ask(owner)
     assert (first["status"], ask(other_faculty, salones=1, laboratorios=0)["status"]) == ("ACCEPTED", "DENIED")
@@ -70,8 +81,10 @@ def test_a12_release_and_term_close_apply_once_across_failovers(
     assert (second["status"], every_room(second)) == ("ACCEPTED", every_room(first))
     [allocation] = allocations(running, "--term", term)
     assert (allocation["transaction_id"], allocation["seq"], allocation["hash"]) == (
-        second["transaction_id"], second["recibo"]["seq"], second["recibo"]["hash"],
-    )  # fmt: skip
+        second["transaction_id"],
+        second["recibo"]["seq"],
+        second["recibo"]["hash"],
+    )
 
     primary = running.active()
     running.wait_in_sync()
@@ -100,8 +113,9 @@ def test_a12_release_and_term_close_apply_once_across_failovers(
     assert (late_result["status"], late_result["code"]) == ("INVALID", "TERM_CLOSED")
     ended_allocations = allocations(running, "--term", term, "--all")
     assert [(row["state"], row["ended_by"], row["reason"]) for row in ended_allocations] == [
-        ("released", "operator:local", REASON), ("closed", "operator:local", None),
-    ]  # fmt: skip
+        ("released", "operator:local", REASON),
+        ("closed", "operator:local", None),
+    ]
     assert allocations(running, "--term", term) == []
 
 
@@ -134,11 +148,16 @@ def test_a17_allocations_output_matches_the_receipts(running: RunningCluster, te
     rows, copies = allocations(running, "--term", term), len(running.ready["servers"])
     for row, result in zip(rows, receipts, strict=True):
         assert (row["faculty_id"], row["transaction_id"], row["term"], row["state"]) == (
-            result["faculty_id"], result["transaction_id"], term, "confirmed",
-        )  # fmt: skip
+            result["faculty_id"],
+            result["transaction_id"],
+            term,
+            "confirmed",
+        )
         assert (row["classrooms"], row["labs"], row["mobile"]) == (
-            result["aulas"], result["laboratorios"], result["moviles"],
-        )  # fmt: skip
+            result["aulas"],
+            result["laboratorios"],
+            result["moviles"],
+        )
         assert {key: row[key] for key in ("epoch", "seq", "hash")} | {"copias": copies} == result["recibo"]
     assert [row["program"] for row in rows] == ["Sistemas", "Biología"]
     assert allocations(running, "--term", term, "--faculty", "2") == rows[1:]

@@ -51,9 +51,14 @@ class Api:
         return HTTPConnection("127.0.0.1", self.port, timeout=WITHIN_S + 30)
 
     def send(
-        self, method: str, path: str, body: object = None, *, token: str | None = None,
+        self,
+        method: str,
+        path: str,
+        body: object = None,
+        *,
+        token: str | None = None,
         headers: Mapping[str, str] | None = None,
-    ) -> Reply:  # fmt: skip
+    ) -> Reply:
         """Send one request to any path. `body` is encoded as JSON unless it is bytes."""
         content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         authorization = {"Authorization": f"Bearer {token}"} if token else {}
@@ -63,9 +68,14 @@ class Api:
             return Reply(response.status, response.headers, response.read())
 
     def call(
-        self, method: str, path: str, body: object = None, *, token: str | None = None,
+        self,
+        method: str,
+        path: str,
+        body: object = None,
+        *,
+        token: str | None = None,
         headers: Mapping[str, str] | None = None,
-    ) -> Reply:  # fmt: skip
+    ) -> Reply:
         """Call a route under /api, by default with a read-only token."""
 
         def attempt() -> Reply | None:

@@ -37,7 +37,8 @@ NEW_REQUEST = "facultad={faculty}&periodo={term}&id={id}&programa={course}&salon
 
 FOR_OWN_FACULTY = {
     "book": Attempt(
-        "POST", "/pedir/aula",
+        "POST",
+        "/pedir/aula",
         "facultad={faculty}&periodo={term}&id={id}&titulo=Talk&aula=A-3&fecha=2026-09-11&desde=14:00&hasta=15:00",
     ),
     "request": Attempt("POST", "/pedir", f"{NEW_REQUEST}&entendido=FR 08:00-10:00"),
@@ -61,7 +62,7 @@ FOR_OWN_FACULTY = {
     "import": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},Law,10,Fr 12-14"),
     "import a change": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},{course},10,Fr 12-14"),
     "send an operator's import": Attempt("POST", "/pedir/lista/{import_key}"),
-}  # fmt: skip
+}
 """What a coordinator may do to the bookings of their own faculty, and not to those of another."""
 
 FOR_OPERATORS = {
@@ -79,7 +80,7 @@ FOR_OPERATORS = {
     "set dates": Attempt("POST", "/periodos/fechas?periodo={term}", "desde=2026-08-31&hasta=2026-12-11"),
     "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),
     "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}"),
-}  # fmt: skip
+}
 
 WITHOUT_BOOKINGS = {
     "/entrar", "/salir", "/idioma", "/registro/comprobar", "/sistema/accesos", "/sistema/programas",

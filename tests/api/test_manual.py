@@ -63,8 +63,13 @@ def test_every_example_runs_and_prints_what_the_manual_shows(api, tmp_path):
     (tmp_path / "cluster").symlink_to(api.directory)
     commands, expected_outputs = zip(*examples(), strict=True)
     process = subprocess.run(
-        ["bash", "-c", PRELUDE + f"\necho '{SEPARATOR}'\n".join(commands)], cwd=tmp_path,
-        env=environ({"API": f"{api.url}/api"}), capture_output=True, text=True, timeout=5 * WITHIN_S, check=False,
-    )  # fmt: skip
+        ["bash", "-c", PRELUDE + f"\necho '{SEPARATOR}'\n".join(commands)],
+        cwd=tmp_path,
+        env=environ({"API": f"{api.url}/api"}),
+        capture_output=True,
+        text=True,
+        timeout=5 * WITHIN_S,
+        check=False,
+    )
     assert process.returncode == 0, process.stdout + process.stderr
     assert list(map(comparable, process.stdout.split(SEPARATOR))) == list(map(comparable, expected_outputs))

@@ -64,10 +64,18 @@ def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
     def classes(room, day):
         return api.get("/day", term=campus.term, room=room, date=day)["classes"]
 
-    assert classes("a-102", MONDAY) == [{
-        "start": f"{MONDAY}T08:00:00Z", "end": f"{MONDAY}T10:00:00Z", "program": "Statics", "group": "01",
-        "faculty": api.cluster.config.faculty(1).name, "also": [], "term": campus.term, "seats": 55,
-    }]  # fmt: skip
+    assert classes("a-102", MONDAY) == [
+        {
+            "start": f"{MONDAY}T08:00:00Z",
+            "end": f"{MONDAY}T10:00:00Z",
+            "program": "Statics",
+            "group": "01",
+            "faculty": api.cluster.config.faculty(1).name,
+            "also": [],
+            "term": campus.term,
+            "seats": 55,
+        }
+    ]
     assert classes("A-102", HOLIDAY) == classes("A-102", PAINTING) == classes("A-102", MONDAY + timedelta(35)) == []
     meetings = api.get("/meetings", term=campus.term, program="Statics")["meetings"]
     [moved] = [meeting for meeting in meetings if meeting["room"] != "A-102"]
@@ -138,8 +146,9 @@ def test_requests_are_listed_newest_first_in_pages(api, campus):
     first = api.get("/requests", term=campus.term, limit=2)
     second = api.get(first["next"].removeprefix(f"{api.url}/api"))
     assert [(request["program"], request["result"], request["rooms"]) for request in first["requests"]] == [
-        ("Opera", "denied", []), ("Archive", "confirmed", ["A-104"]),
-    ]  # fmt: skip
+        ("Opera", "denied", []),
+        ("Archive", "confirmed", ["A-104"]),
+    ]
     [statics] = second["requests"]
     assert (statics["hours"], statics["seats"], second["next"]) == (["MO 08:00-10:00", "WE 08:00-10:00"], 55, None)
     [event] = api.get("/events", after=statics["seq"] - 1, limit=1)["events"]

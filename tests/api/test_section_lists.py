@@ -28,12 +28,16 @@ def results(reply):
 
 def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_path):
     rows = [
-        row("Algebra", "Mo 8-10"), row("Algebra", "We 8-10"), row("Algebra", "Mo 8-10"),
+        row("Algebra", "Mo 8-10"),
+        row("Algebra", "We 8-10"),
+        row("Algebra", "Mo 8-10"),
         row("Biology", "MWF 9:00 AM - 9:50 AM", 35, needs="pc", faculty=2),
         *(row("Chemistry", "Tu 8-10", weeks=weeks, wishes="A-2, Z-9") for weeks in ("1-7", "9-12")),
-        row("Drama", "Th 8-10", cross_list="G7"), row("English", "Th 8-10", 30, faculty=2, cross_list="G7"),
-        row("French", "Fr 14-16", group=""), row("French", "Fr 14-16", group=""),
-    ]  # fmt: skip
+        row("Drama", "Th 8-10", cross_list="G7"),
+        row("English", "Th 8-10", 30, faculty=2, cross_list="G7"),
+        row("French", "Fr 14-16", group=""),
+        row("French", "Fr 14-16", group=""),
+    ]
     with (file := tmp_path / "sections.csv").open("w", newline="") as stream:
         table = csv.DictWriter(stream, [*rows[0], "weeks", "needs", "wishes", "cross_list"])
         table.writeheader()
@@ -45,7 +49,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     ).parsed_file
     assert [request[1:7] for request in from_rows.requests] == [
         request[1:7] for request in from_file.with_combined_sections(from_file.combinable).requests
-    ]  # fmt: skip
+    ]
     printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
     by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}
     before = writer.last_seq()
@@ -64,10 +68,13 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
 
 def test_section_list_returns_a_result_for_each_row_in_preview_and_import(writer):
     rows = [
-        row("Algebra", "Mo 8-10", 20.0, wishes="A-3", id="CRN1"), row("Biology", "Mo 8-10", "50", id=2),
-        row("Chemistry", "Mo 8-10", 55), row("Drama", "Mo 8-10", 500), row("English", "soon"),
+        row("Algebra", "Mo 8-10", 20.0, wishes="A-3", id="CRN1"),
+        row("Biology", "Mo 8-10", "50", id=2),
+        row("Chemistry", "Mo 8-10", 55),
+        row("Drama", "Mo 8-10", 500),
+        row("English", "soon"),
         row("French", "Mo 8-10", faculty="Nowhere"),
-    ]  # fmt: skip
+    ]
     before = writer.last_seq()
     planned = writer.send_list(rows, "?plan=true")
     assert writer.last_seq() == before
@@ -104,15 +111,26 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
     for query in ("?plan=true", ""):
         reply = writer.send_list(changed, query, token=faculty_token)
         assert results(reply) == [
-            ("ACCEPTED", "A-3"), ("UNCLEAR", "A-1"), ("UNCLEAR", "A-1"), ("ACCEPTED", "A-1"),
-            ("ACCEPTED", "A-3"), ("DENIED", "A-3"),
-        ]  # fmt: skip
+            ("ACCEPTED", "A-3"),
+            ("UNCLEAR", "A-1"),
+            ("UNCLEAR", "A-1"),
+            ("ACCEPTED", "A-1"),
+            ("ACCEPTED", "A-3"),
+            ("DENIED", "A-3"),
+        ]
         assert all(reply["sections"][index]["transaction_id"] == first[index]["transaction_id"] for index in (0, -1))
         assert "too small" in reply["sections"][3]["notes"][0]
         assert reply["missing"] == [
-            {"faculty_id": 1, "transaction_id": first[2]["transaction_id"], "program": "Chemistry", "group": "01",
-             "rooms": ["A-1"], "imported": True, "released": False},
-        ]  # fmt: skip
+            {
+                "faculty_id": 1,
+                "transaction_id": first[2]["transaction_id"],
+                "program": "Chemistry",
+                "group": "01",
+                "rooms": ["A-1"],
+                "imported": True,
+                "released": False,
+            },
+        ]
     assert [event["type"] for event in writer.events_after(before)] == ["ImportStarted", "Corrected"]
 
     [added] = writer.send_list([row("Chemistry", "We 14-16")], "?keep=true", token=program_token)["sections"]
@@ -129,9 +147,10 @@ def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_impo
 
     monkeypatch.setattr(SectionImport, "_plan_import", plan_and_lose_a_room)
     rows = [
-        row("Algebra", "Mo 8-10", wishes="A-1"), row("Biology", "Mo 10-12", wishes="A-1, A-3"),
+        row("Algebra", "Mo 8-10", wishes="A-1"),
+        row("Biology", "Mo 10-12", wishes="A-1, A-3"),
         row("Chemistry", "Mo 10-12", 50),
-    ]  # fmt: skip
+    ]
     assert results(writer.send_list(rows)) == [("ACCEPTED", "A-2"), ("ACCEPTED", "A-2"), ("ACCEPTED", "A-3")]
 
 
@@ -224,8 +243,9 @@ def test_row_asks_for_labs_dates_and_details_and_omitted_fields_are_no_changes(a
     meetings = ["2026-10-14 09:00-11:00", "2026-10-22 14:00-15:00"]
     rows = [
         row("Algebra", "Mo 8-10", classrooms=2, details={"title": "Groups", "instructor": "Ruiz"}),
-        row("Biology", "Tu 8-10", labs=1), row("Chemistry", None, dates=meetings),
-    ]  # fmt: skip
+        row("Biology", "Tu 8-10", labs=1),
+        row("Chemistry", None, dates=meetings),
+    ]
     first = writer.send_list(rows)["sections"]
     assert [len(section["rooms"]) for section in first] == [2, 1, 1]
     assert all(text in first[2]["dates"] for text in ("14, 9:00", "22, 14:00"))

@@ -48,13 +48,16 @@ def test_coordinator_cannot_create_a_token_that_would_outlast_the_link(api, oper
     assert api.tokens.named(term) is None
 
 
-@pytest.mark.parametrize(("fields", "message"), [
-    ({"nombre": " ", "rol": "lector"}, "Enter a name"),
-    ({"nombre": "x" * 81, "rol": "lector"}, "Enter a name"),
-    ({"nombre": "Ana", "rol": "coordinador"}, "Choose the coordinator"),
-    ({"nombre": "Ana", "rol": "coordinador", "facultad": "99"}, "Choose the coordinator"),
-    ({"nombre": "Ana", "rol": "operador", "facultad": "1"}, "Only a coordinator is limited"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("fields", "message"),
+    [
+        ({"nombre": " ", "rol": "lector"}, "Enter a name"),
+        ({"nombre": "x" * 81, "rol": "lector"}, "Enter a name"),
+        ({"nombre": "Ana", "rol": "coordinador"}, "Choose the coordinator"),
+        ({"nombre": "Ana", "rol": "coordinador", "facultad": "99"}, "Choose the coordinator"),
+        ({"nombre": "Ana", "rol": "operador", "facultad": "1"}, "Only a coordinator is limited"),
+    ],
+)
 def test_invalid_form_names_the_problem_and_creates_no_link(api, operator, fields, message):
     before = operator.page(LINKS).count("Revoke: ")
     reply = operator.post(LINKS, **fields)

@@ -30,9 +30,11 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
         "correct_term": [(f"/corrections/{term}", {"term": term, "reason": "repairs", "closes": ["A-3"]})],
     }
     writes = [
-        (endpoint.method, *call) for endpoint in ENDPOINTS if endpoint.method != "GET"
+        (endpoint.method, *call)
+        for endpoint in ENDPOINTS
+        if endpoint.method != "GET"
         for call in calls[endpoint.handler.__name__]
-    ]  # fmt: skip
+    ]
     revoked = api.token(*EVERY_PRINCIPAL, name=f"revoked-{term}")
     assert (
         api.call("PUT", writer.path("booked"), request_body | {"hours": ["MO 08:00-10:00"]}, token=revoked).status
@@ -150,8 +152,11 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
     }
     results = {name: writer.correct(name, **fields) for name, fields in corrections.items()}
     assert [[(change["room"], change["to"]) for change in result["changes"]] for result in results.values()] == [
-        [("A-1", "A-2")], [("A-2", "A-1")], [("A-1", "A-3")], [("A-3", "")],
-    ]  # fmt: skip
+        [("A-1", "A-2")],
+        [("A-2", "A-1")],
+        [("A-1", "A-3")],
+        [("A-3", "")],
+    ]
     last = results["choose"]["receipt"]["seq"]
     assert [event["type"] for event in writer.events_after(last - 4)] == ["Corrected"] * 4
     for name, fields in corrections.items():
@@ -161,10 +166,14 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
             results[name]["receipt"]["seq"],
         )
     for name, overrides in (
-        ("close", {"closes": ["A-3"]}), ("close", {"until": "2026-10-30"}), ("close", {"reason": "flood"}),
-        ("return", {"changes": [section | {"room": "A-2", "to": "A-3"}]}), ("return", {"changes": []}),
-        ("return", {"reopens": []}), ("amend", {"amendments": [section | {"seats": 55}]}),
-    ):  # fmt: skip
+        ("close", {"closes": ["A-3"]}),
+        ("close", {"until": "2026-10-30"}),
+        ("close", {"reason": "flood"}),
+        ("return", {"changes": [section | {"room": "A-2", "to": "A-3"}]}),
+        ("return", {"changes": []}),
+        ("return", {"reopens": []}),
+        ("amend", {"amendments": [section | {"seats": 55}]}),
+    ):
         assert writer.correct(name, status=409, **corrections[name] | overrides)["code"] == "CONFLICT", overrides
     assert writer.correct("nothing", reopens=["A-2"]) == {
         "receipt": None,
@@ -183,8 +192,9 @@ def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api,
         [effect] = result["sections"]
         return {
             name: [(group.get("to", group["room"]), *group["meetings"]) for group in effect[name]]
-            for name in ("moves", "added", "removed") if effect[name]
-        }  # fmt: skip
+            for name in ("moves", "added", "removed")
+            if effect[name]
+        }
 
     mondays = [f"2026-{day} 14:00-16:00" for day in ("08-10", "08-17", "08-24", "08-31", "09-07")]
     larger, last_seq = {"amendments": [section | {"seats": 50}]}, writer.last_seq()
@@ -197,8 +207,9 @@ def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api,
     move = {"on": "2026-08-31", "amendments": [section | {"dates": ["2026-09-01 10:00-12:00"]}]}
     for _ in range(2):
         assert meetings(writer.correct("move", **move)) == {
-            "added": [("A-3", "2026-09-01 10:00-12:00")], "removed": [("A-3", mondays[3])],
-        }  # fmt: skip
+            "added": [("A-3", "2026-09-01 10:00-12:00")],
+            "removed": [("A-3", mondays[3])],
+        }
 
     path = writer.path("a") + "?reason=ill"
     assert writer.call("DELETE", f"{path}&on=2026-09-08", status=422)["field"] == "on"
@@ -238,18 +249,28 @@ def test_only_one_of_concurrent_corrections_with_the_same_id_succeeds(api, write
 def test_invalid_input_gets_an_error_naming_the_field_and_changes_nothing(writer):
     before, section = writer.last_seq(), {"faculty_id": 1, "transaction_id": "a"}
     for field, fields in (
-        ("hours", {"hours": []}), ("hours", {"hours": ["MO 10:00-08:00"]}), ("weeks", {"hours": None, "weeks": ["1"]}),
-        ("weeks", {"weeks": ["7-1"]}), ("program", {"program": " "}), ("classrooms", {"classrooms": 0}),
-        ("needs[1]", {"needs": ["pc", "\t"]}), ("needs", {"needs": ["pc"] * 9}), ("seat", {"seat": 1}),
-    ):  # fmt: skip
+        ("hours", {"hours": []}),
+        ("hours", {"hours": ["MO 10:00-08:00"]}),
+        ("weeks", {"hours": None, "weeks": ["1"]}),
+        ("weeks", {"weeks": ["7-1"]}),
+        ("program", {"program": " "}),
+        ("classrooms", {"classrooms": 0}),
+        ("needs[1]", {"needs": ["pc", "\t"]}),
+        ("needs", {"needs": ["pc"] * 9}),
+        ("seat", {"seat": 1}),
+    ):
         assert writer.request("a", status=422, **fields)["field"] == field
     for field, fields in (
-        ("on", {"from": "2026-10-12", "on": "2026-10-12"}), ("from", {"from": "2025-10-12", "until": "2026-10-12"}),
-        ("until", {"from": "2026-10-12", "until": "2027-10-12"}), ("during", {"during": "soon"}),
-        ("during", {"during": []}), ("amendments[0]", {"amendments": [section]}), ("move", {"move": True}),
+        ("on", {"from": "2026-10-12", "on": "2026-10-12"}),
+        ("from", {"from": "2025-10-12", "until": "2026-10-12"}),
+        ("until", {"from": "2026-10-12", "until": "2027-10-12"}),
+        ("during", {"during": "soon"}),
+        ("during", {"during": []}),
+        ("amendments[0]", {"amendments": [section]}),
+        ("move", {"move": True}),
         ("changes", {"changes": [section | {"room": "A-1"}] * 1_501}),
         ("body", {"changes": [section | dict.fromkeys(("transaction_id", "room", "to"), "é" * 200)] * 1_500}),
-    ):  # fmt: skip
+    ):
         body = json.dumps({"term": writer.term, "reason": "repairs"} | fields, ensure_ascii=False).encode()
         assert writer.call("PUT", "/corrections/a", body, status=422)["field"] == field
     assert writer.request("a", term="misspelled", status=404)["field"] == "term"

@@ -75,9 +75,16 @@ def bench_cluster(
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root)
         base_config = single_host_config(
-            directory, cluster_id="bench", faculties=faculties, base_port=find_free_base_port(), pattern=pattern,
-            timing=PROFILES["slow"], names=names, servers=servers, one_round_trip=one_round_trip,
-        )  # fmt: skip
+            directory,
+            cluster_id="bench",
+            faculties=faculties,
+            base_port=find_free_base_port(),
+            pattern=pattern,
+            timing=PROFILES["slow"],
+            names=names,
+            servers=servers,
+            one_round_trip=one_round_trip,
+        )
         config = replace(base_config, catalog=directory / "rooms.csv", security=security)
         write_catalog(directory / "rooms.csv")
         ensure_keys(config, (principals.faculty(1 + number) for number in range(clients)))
@@ -121,10 +128,20 @@ def run_load(
 
     The load goes to the faculties if there are any, or else to the first server. Raises ClickException on failure.
     """
-    return run_client(load.Settings(
-        cluster.config_file, cluster.root, "a", in_flight, seconds, min(connections, in_flight), PER_TERM, lone, first,
-        through_faculties=bool(cluster.running.config.faculties),
-    ))  # fmt: skip
+    return run_client(
+        load.Settings(
+            cluster.config_file,
+            cluster.root,
+            "a",
+            in_flight,
+            seconds,
+            min(connections, in_flight),
+            PER_TERM,
+            lone,
+            first,
+            through_faculties=bool(cluster.running.config.faculties),
+        )
+    )
 
 
 def run_client(settings: load.Settings | paced_load.Settings) -> dict[str, Any]:

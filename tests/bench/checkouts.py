@@ -43,9 +43,15 @@ class Checkout(NamedTuple):
         Exit status 1 with output means that a request was refused, and is not treated as a failure.
         """
         process = subprocess.run(
-            [sys.executable, *arguments], cwd=self.root, env=self._environment, stdin=subprocess.DEVNULL,
-            capture_output=True, text=True, timeout=RUN_WITHIN_S, check=False,
-        )  # fmt: skip
+            [sys.executable, *arguments],
+            cwd=self.root,
+            env=self._environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=RUN_WITHIN_S,
+            check=False,
+        )
         if process.returncode not in (0, 1) or not process.stdout:
             raise click.ClickException(
                 f"{self.name} exited with status {process.returncode}: {process.stderr[-1_000:]}"
@@ -65,10 +71,25 @@ class Checkout(NamedTuple):
         """Run `aulario up` in a new directory, and yield the directory once the cluster is ready."""
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             command = [
-                sys.executable, "-m", "ops.cli", "up", "--dir", f"{root}/cluster", "--base-port", str(find_free_base_port()),
-                "--faculties", str(FACULTIES), "--pattern", pattern, "--profile", "slow", "--no-web", "-o", "json",
+                sys.executable,
+                "-m",
+                "ops.cli",
+                "up",
+                "--dir",
+                f"{root}/cluster",
+                "--base-port",
+                str(find_free_base_port()),
+                "--faculties",
+                str(FACULTIES),
+                "--pattern",
+                pattern,
+                "--profile",
+                "slow",
+                "--no-web",
+                "-o",
+                "json",
                 *options,
-            ]  # fmt: skip
+            ]
             errors = Path(root, "stderr")
             with (
                 errors.open("wb") as stderr,

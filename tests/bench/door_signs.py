@@ -79,9 +79,17 @@ def _fill_term(api: Api, folder: Path, room_count: int) -> list[str]:
     today = datetime.now(UTC).date()
     api.run("term", "dates", TERM, today - timedelta(weeks=4), today + timedelta(weeks=12))
     imported = aulario(
-        "request", "--file", folder / "sections.csv", "--term", TERM, "--in-order", "--yes", "--dir", api.directory,
+        "request",
+        "--file",
+        folder / "sections.csv",
+        "--term",
+        TERM,
+        "--in-order",
+        "--yes",
+        "--dir",
+        api.directory,
         within_s=600,
-    )  # fmt: skip
+    )
     if imported.returncode:
         raise click.ClickException(imported.stderr)
     return rooms
@@ -120,11 +128,13 @@ def _measure(
     # If the signs fell behind, the elapsed time would understate the share.
     share = (_web_processor_s(api) - used_s) / (rounds * interval_s)
     return {
-        "polls": statuses.total(), "unchanged": statuses[304],
+        "polls": statuses.total(),
+        "unchanged": statuses[304],
         "failed": statuses.total() - statuses[200] - statuses[304],
-        "core_percent": round(100 * share, 1), "p50_ms": round(median(latencies_ms), 1),
+        "core_percent": round(100 * share, 1),
+        "p50_ms": round(median(latencies_ms), 1),
         "p99_ms": round(quantiles(latencies_ms, n=100)[-1], 1),
-    }  # fmt: skip
+    }
 
 
 if __name__ == "__main__":

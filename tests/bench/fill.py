@@ -62,9 +62,11 @@ def fill(directory: Path, transactions: int) -> None:
 
 
 def write_logs(
-    config: ClusterConfig, transactions: int, request: Callable[[int], Reserve],
+    config: ClusterConfig,
+    transactions: int,
+    request: Callable[[int], Reserve],
     before: Callable[[Sequence[int]], Iterable[Command]] = lambda _numbers: (),
-) -> int:  # fmt: skip
+) -> int:
     """Process generated requests, write their events to all servers' empty logs, and return the number of events.
 
     `before` takes request numbers and returns extra commands to run before those requests.
@@ -93,9 +95,12 @@ class _History:
         self._end = LogHead(0, FIRST_EPOCH, EMPTY.hash, first_us)
 
     def batches(
-        self, started: kernel.EpochStarted, transactions: int, request: Callable[[int], Reserve],
+        self,
+        started: kernel.EpochStarted,
+        transactions: int,
+        request: Callable[[int], Reserve],
         before: Callable[[Sequence[int]], Iterable[Command]],
-    ) -> Iterator[Batch]:  # fmt: skip
+    ) -> Iterator[Batch]:
         """Yield the batches of a log that starts an epoch and then contains all transactions.
 
         Each proposal is accepted one batch after its request.
@@ -143,9 +148,15 @@ class _Load:
         faculty = self._faculties[number % len(self._faculties)]
         program_id = number // len(self._faculties) % 5 + 1
         return Reserve(
-            f"{number:08x}-0000-4000-8000-{faculty.id:012x}", faculty.id, faculty.name, program_id,
-            f"Programa {program_id}", _term(number // PER_TERM), 1 + number % 3, int(number % 3 == 0),
-        )  # fmt: skip
+            f"{number:08x}-0000-4000-8000-{faculty.id:012x}",
+            faculty.id,
+            faculty.name,
+            program_id,
+            f"Programa {program_id}",
+            _term(number // PER_TERM),
+            1 + number % 3,
+            int(number % 3 == 0),
+        )
 
     def ended(self, numbers: Sequence[int]) -> Iterator[Command]:
         """Yield the commands that release rooms and close a term before these requests are sent."""

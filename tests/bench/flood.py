@@ -65,8 +65,13 @@ class FloodWindow:
 
 @click.command()
 @click.option("--at", "where", type=click.Choice((SERVER, FACULTY)), default=SERVER, show_default=True)
-@click.option("--pattern", type=click.Choice(("async", "lbb")), default="async", show_default=True,
-              help="Of all who ask the server: the clients, or the faculty.")  # fmt: skip
+@click.option(
+    "--pattern",
+    type=click.Choice(("async", "lbb")),
+    default="async",
+    show_default=True,
+    help="Of all who ask the server: the clients, or the faculty.",
+)
 @click.option("--flooders", type=click.IntRange(0, 50), default=10, show_default=True)
 @click.option("--per-second", default=50.0, show_default=True, help="The polite client's transactions.")
 @click.option("--seconds", default=5.0, show_default=True, help="Length of one window.")
@@ -169,23 +174,27 @@ def _print(windows: dict[str, FloodWindow], output: str) -> None:
     for kind, window in windows.items():
         ordered = sorted(chain.from_iterable(window.latencies_ms))
         rounds = zip(window.latencies_ms, windows[ALONE].latencies_ms, strict=True)
-        rows.append({
-            "beside": kind,
-            "transactions": window.statuses.total(),
-            "accepted": window.statuses["ACCEPTED"],
-            "p50_ms": round(percentile(ordered, 0.5), 2),
-            "p99_ms": round(p99_of[kind], 2),
-            "ratio": _ratio(p99_of[kind], p99_of[ALONE]),
-            "to_burn": _ratio(p99_of[kind], p99_of.get(BURN, 0)),
-            "worst_ratio": max((_ratio(_p99(beside), _p99(alone)) or 0.0 for beside, alone in rounds), default=None),
-            "max_ms": round(ordered[-1], 1) if ordered else None,
-            "flood_frames": window.frames,
-            "flood_mb": window.bytes >> 20,
-            "flood_answers": window.answers.total(),
-            "busy": window.answers["BUSY"],
-            "resident_mb": window.resident_mb,
-            "peak_mb": window.peak_mb,
-        })  # fmt: skip
+        rows.append(
+            {
+                "beside": kind,
+                "transactions": window.statuses.total(),
+                "accepted": window.statuses["ACCEPTED"],
+                "p50_ms": round(percentile(ordered, 0.5), 2),
+                "p99_ms": round(p99_of[kind], 2),
+                "ratio": _ratio(p99_of[kind], p99_of[ALONE]),
+                "to_burn": _ratio(p99_of[kind], p99_of.get(BURN, 0)),
+                "worst_ratio": max(
+                    (_ratio(_p99(beside), _p99(alone)) or 0.0 for beside, alone in rounds), default=None
+                ),
+                "max_ms": round(ordered[-1], 1) if ordered else None,
+                "flood_frames": window.frames,
+                "flood_mb": window.bytes >> 20,
+                "flood_answers": window.answers.total(),
+                "busy": window.answers["BUSY"],
+                "resident_mb": window.resident_mb,
+                "peak_mb": window.peak_mb,
+            }
+        )
     if output == JSON:
         print_json({"windows": rows, "answers": {kind: window.answers for kind, window in windows.items()}})
     else:

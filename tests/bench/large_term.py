@@ -74,9 +74,16 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
             group=section.group,
         )
         return Reserve(
-            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}", section.faculty.id, section.faculty.name,
-            1_000 + course // len(config.faculties), section.course, config.term, 1, 0, fit=requirements,
-        )  # fmt: skip
+            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}",
+            section.faculty.id,
+            section.faculty.name,
+            1_000 + course // len(config.faculties),
+            section.course,
+            config.term,
+            1,
+            0,
+            fit=requirements,
+        )
 
     return write_logs(config, sections, request, set_dates)
 

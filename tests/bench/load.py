@@ -101,8 +101,10 @@ class Generator:
         """Warm up, measure, and then wait for the remaining transactions to finish."""
         settings, figures = self._settings, self.figures
         self._await_connections()
-        outbox = [[self._request(index) for index in range(settings.in_flight) if index % len(self._dealers) == faculty]
-                  for faculty in range(len(self._dealers))]  # fmt: skip
+        outbox = [
+            [self._request(index) for index in range(settings.in_flight) if index % len(self._dealers) == faculty]
+            for faculty in range(len(self._dealers))
+        ]
         began = time.perf_counter()
         measured_from, until = began + settings.warmup_s, began + settings.warmup_s + settings.seconds
         self._send(outbox)

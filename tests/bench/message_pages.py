@@ -92,11 +92,14 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
     share = (cpu_time_s(pid) - before_s) / IDLE_S
     took_ms = sorted([await _send(writer, readers, f"message {number}") for number in range(MESSAGES)])
     return {
-        "pages": pages, "open_s": round(opened_s, 1), "cpu": f"{share:.1%}",
+        "pages": pages,
+        "open_s": round(opened_s, 1),
+        "cpu": f"{share:.1%}",
         "memory_mb": round(own_mb(pid) - alone_mb),
-        "last_p50_ms": round(percentile(took_ms, 0.5)), "last_max_ms": round(took_ms[-1]),
+        "last_p50_ms": round(percentile(took_ms, 0.5)),
+        "last_max_ms": round(took_ms[-1]),
         "missed": sum(page.missed for page in readers),
-    }  # fmt: skip
+    }
 
 
 async def _send(writer: OpenPage, readers: Sequence[OpenPage], text: str) -> float:

@@ -138,8 +138,10 @@ async def _measure_chat(config: ClusterConfig, screens: int, senders: int, secon
         before = _processor_s(config)
         await asyncio.sleep(seconds)
         renewing = (_processor_s(config) - before) / seconds
-        writers = [(lambda text, user=user, group=group: user.send(group, text))
-                   for user, group in zip(users, groups, strict=False)]  # fmt: skip
+        writers = [
+            (lambda text, user=user, group=group: user.send(group, text))
+            for user, group in zip(users, groups, strict=False)
+        ]
         rows = await _measure("messenger", Room(writers, seen, screens), seconds)
         for user in users:
             await user.close()

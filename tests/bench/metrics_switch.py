@@ -79,9 +79,7 @@ class Switch:
         time.sleep(SETTLE_S)
         cpu_ns, answers, began_ns = time.process_time_ns(), self.answers, time.monotonic_ns()
         time.sleep(SLICE_S)
-        return Slice(
-            is_on, time.process_time_ns() - cpu_ns, self.answers - answers, time.monotonic_ns() - began_ns
-        )  # fmt: skip
+        return Slice(is_on, time.process_time_ns() - cpu_ns, self.answers - answers, time.monotonic_ns() - began_ns)
 
 
 def _alternate(switch: Switch, path: Path) -> None:

@@ -89,9 +89,15 @@ def open_pages(pages: int, seconds: float, pairs: int, per_second: float | None,
 
 
 def _measure(
-    window: WindowFigures, cluster: BenchCluster, pid: int, pages: int, enter: Enter, run: str, per_second: float,
+    window: WindowFigures,
+    cluster: BenchCluster,
+    pid: int,
+    pages: int,
+    enter: Enter,
+    run: str,
+    per_second: float,
     seconds: float,
-) -> None:  # fmt: skip
+) -> None:
     config = cluster.running.config
     target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
     alone_mb = own_mb(pid)

@@ -175,9 +175,13 @@ def pages_open(settings: Settings, enter: Callable[[], None] | None = None) -> I
     """Keep pages open in another process, which first calls `enter`. The figures are filled in on exit."""
     command, figures = [sys.executable, "-P", "-m", __name__], Figures()
     with subprocess.Popen(
-        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-        start_new_session=True, preexec_fn=enter,  # processors are shared among sessions first
-    ) as reader:  # fmt: skip
+        command,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+        preexec_fn=enter,  # processors are shared among sessions first
+    ) as reader:
         assert reader.stdin is not None and reader.stdout is not None
         reader.stdin.write(json.dumps(asdict(settings)) + "\n")
         reader.stdin.flush()

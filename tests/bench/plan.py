@@ -28,8 +28,12 @@ from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
 SCENARIOS: Final = {
-    "all rooms": (100, 100), "90 %": (90, 100), "80 %": (80, 100), "+10 %": (100, 110), "90 %, +10 %": (90, 110),
-}  # fmt: skip
+    "all rooms": (100, 100),
+    "90 %": (90, 100),
+    "80 %": (80, 100),
+    "+10 %": (100, 110),
+    "90 %, +10 %": (90, 110),
+}
 """The percentage of rooms that remain, and of each section's enrollment."""
 
 MODES: Final = {"default": False, "--ignore-order": True}

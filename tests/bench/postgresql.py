@@ -57,8 +57,11 @@ class PostgreSQL:
         """Run one of PostgreSQL's programs, or another given by its absolute path, and return its output."""
         process = subprocess.run(
             [self.programs / program, *map(str, arguments)],
-            capture_output=True, timeout=RUN_WITHIN_S, check=False, **self.process_options,
-        )  # fmt: skip
+            capture_output=True,
+            timeout=RUN_WITHIN_S,
+            check=False,
+            **self.process_options,
+        )
         if process.returncode != 0:
             raise click.ClickException(f"{program}: {process.stderr.strip()}")
         return str(process.stdout)
@@ -89,14 +92,35 @@ def running_postgresql(settings: Mapping[str, str] | None = None, *, tls: bool =
         settings = {"listen_addresses": "127.0.0.1", "max_connections": "600", **(settings or {})}
         if tls:
             key, certificate = directory / "server.key", directory / "server.crt"
-            database.run("/usr/bin/openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=localhost",
-                         "-keyout", key, "-out", certificate)  # fmt: skip
+            database.run(
+                "/usr/bin/openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ed25519",
+                "-nodes",
+                "-subj",
+                "/CN=localhost",
+                "-keyout",
+                key,
+                "-out",
+                certificate,
+            )
             settings |= {"ssl": "on", "ssl_key_file": str(key), "ssl_cert_file": str(certificate)}
         options = " ".join(f"-c {name}={value}" for name, value in settings.items())
 
         def start(server: str, port: int) -> None:
-            database.run("pg_ctl", "start", "--wait", "-D", server, "-l", f"{server}.log",
-                         "-o", f"-p {port} -k {directory} {options}")  # fmt: skip
+            database.run(
+                "pg_ctl",
+                "start",
+                "--wait",
+                "-D",
+                server,
+                "-l",
+                f"{server}.log",
+                "-o",
+                f"-p {port} -k {directory} {options}",
+            )
             stack.callback(database.run, "pg_ctl", "stop", "-m", "immediate", "-D", server)
 
         database.run("initdb", "-D", "primary", "-U", "postgres", "--auth=trust", "--no-sync")

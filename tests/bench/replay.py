@@ -42,10 +42,19 @@ class Measurement(NamedTuple):
 @click.command()
 @against_option
 @click.option("--sections", default=3_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
-@click.option("--log", type=click.Path(exists=True, resolve_path=True, path_type=Path),
-              help="Replay this data directory instead of generating a log.")  # fmt: skip
-@click.option("--output", "variants", type=click.Choice(list(VARIANTS)), multiple=True, default=list(VARIANTS),
-              help="Print one room, the same with --quick, or everything (default: each in turn).")  # fmt: skip
+@click.option(
+    "--log",
+    type=click.Path(exists=True, resolve_path=True, path_type=Path),
+    help="Replay this data directory instead of generating a log.",
+)
+@click.option(
+    "--output",
+    "variants",
+    type=click.Choice(list(VARIANTS)),
+    multiple=True,
+    default=list(VARIANTS),
+    help="Print one room, the same with --quick, or everything (default: each in turn).",
+)
 @click.option("--rounds", default=1, show_default=True)
 def bench(against: Path | None, sections: int, log: Path | None, variants: Sequence[str], rounds: int) -> None:
     """Replay ten years of a university's log. Processor time and memory include every process of the command.

@@ -81,9 +81,17 @@ def _first_requests(directory: Path, in_flight: int, seconds: float) -> dict[str
     with up(directory):
         start_s = time.monotonic() - began_s
         settings = load.Settings(
-            str(run_directory(directory) / "cluster.toml"), str(directory), "", in_flight, seconds,
-            connections=min(in_flight, 10), per_term=PER_TERM, first=1 << 31, warmup_s=0, through_faculties=True,
-        )  # fmt: skip
+            str(run_directory(directory) / "cluster.toml"),
+            str(directory),
+            "",
+            in_flight,
+            seconds,
+            connections=min(in_flight, 10),
+            per_term=PER_TERM,
+            first=1 << 31,
+            warmup_s=0,
+            through_faculties=True,
+        )
         before = _background_s(directory)
         with closing(load.Generator(settings)) as generator:
             figures = generator.run()

@@ -89,12 +89,17 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
             measure("killed", number)
     print_rows(
         [
-            {"messenger": state, "p50_ms": round(percentile(sorted(latencies_ms), 0.5), 1),
-             "p99_ms": round(percentile(sorted(latencies_ms), 0.99), 1), "messages": messages.get(state)}
+            {
+                "messenger": state,
+                "p50_ms": round(percentile(sorted(latencies_ms), 0.5), 1),
+                "p99_ms": round(percentile(sorted(latencies_ms), 0.99), 1),
+                "messages": messages.get(state),
+            }
             for state, latencies_ms in took_ms.items()
         ],
-        COLUMNS, output,
-    )  # fmt: skip
+        COLUMNS,
+        output,
+    )
 
 
 @contextmanager

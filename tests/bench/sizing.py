@@ -117,9 +117,16 @@ class _University:
         )
         requirements = requirements._replace(origin=Origin.of(requirements).to_stored())
         return Reserve(
-            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}", section.faculty.id, section.faculty.name,
-            1_000 + course // len(self._config.faculties), section.course, _term_name(term), 1, 0, fit=requirements,
-        )  # fmt: skip
+            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}",
+            section.faculty.id,
+            section.faculty.name,
+            1_000 + course // len(self._config.faculties),
+            section.course,
+            _term_name(term),
+            1,
+            0,
+            fit=requirements,
+        )
 
     def other_commands(self, numbers: Sequence[int]) -> Iterator[Command]:
         for number in numbers:

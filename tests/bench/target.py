@@ -63,16 +63,26 @@ class Caller:
 
     def request(self, transaction_id: str, term: str, classrooms: int = 7, labs: int = 2) -> bytes:
         """Build a room request, in a faculty's format if the target is a server and otherwise in a program's format."""
-        fields: dict[str, Any] = {"transaction_id": transaction_id, "programa": self.program, "salones": classrooms,
-                                 "laboratorios": labs}  # fmt: skip
+        fields: dict[str, Any] = {
+            "transaction_id": transaction_id,
+            "programa": self.program,
+            "salones": classrooms,
+            "laboratorios": labs,
+        }
         if self.is_program:
             fields["semestre"] = term
         else:
-            fields |= {"tipo": "SOL", "faculty_id": int(self.faculty_id), "facultad": "Ingeniería", "program_id": 1,
-                      "semester": term}  # fmt: skip
+            fields |= {
+                "tipo": "SOL",
+                "faculty_id": int(self.faculty_id),
+                "facultad": "Ingeniería",
+                "program_id": 1,
+                "semester": term,
+            }
         return encode(fields)
 
     def accept(self, transaction_id: str) -> bytes:
         """Build the message with which a faculty accepts a proposal."""
-        return encode({"tipo": "ACK", "transaction_id": transaction_id, "confirm": "ACCEPT",
-                       "faculty_id": int(self.faculty_id)})  # fmt: skip
+        return encode(
+            {"tipo": "ACK", "transaction_id": transaction_id, "confirm": "ACCEPT", "faculty_id": int(self.faculty_id)}
+        )

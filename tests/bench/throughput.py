@@ -52,21 +52,48 @@ class System(NamedTuple):
 @click.option("--in-flight", "in_flight", default="1,50,500", show_default=True, help="Loads, separated by commas.")
 @click.option("--seconds", default=3.0, show_default=True, help="Length of one run.")
 @click.option("--runs", default=3, show_default=True, help="Runs of each load.")
-@click.option("--through", type=click.Choice(WAYS), default=SERVER, show_default=True,
-              help="Straight to the primary, or as programs of ten faculties.")  # fmt: skip
-@click.option("--pattern", "patterns", type=click.Choice([*PATTERNS, BOTH]), multiple=True, default=(BOTH,),
-              show_default=True, help="Of the faculties; several are measured in turn.")  # fmt: skip
+@click.option(
+    "--through",
+    type=click.Choice(WAYS),
+    default=SERVER,
+    show_default=True,
+    help="Straight to the primary, or as programs of ten faculties.",
+)
+@click.option(
+    "--pattern",
+    "patterns",
+    type=click.Choice([*PATTERNS, BOTH]),
+    multiple=True,
+    default=(BOTH,),
+    show_default=True,
+    help="Of the faculties; several are measured in turn.",
+)
 @click.option("--full-exchange", is_flag=True, help="Turn off one_round_trip in the async faculties.")
 @click.option("--lone", is_flag=True, help="Every message in a frame of its own, no arrays.")
 @click.option("--connections", default=10, show_default=True)
-@click.option("--security", type=click.Choice(SECURITY), multiple=True, default=(DEFAULT_SECURITY,), show_default=True,
-              help="Of the cluster; several are measured in turn.")  # fmt: skip
-@click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX), multiple=True, default=(SERVERS_MIN,),
-              show_default=True, help="Of the cluster; several are measured in turn.")  # fmt: skip
+@click.option(
+    "--security",
+    type=click.Choice(SECURITY),
+    multiple=True,
+    default=(DEFAULT_SECURITY,),
+    show_default=True,
+    help="Of the cluster; several are measured in turn.",
+)
+@click.option(
+    "--servers",
+    type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
+    multiple=True,
+    default=(SERVERS_MIN,),
+    show_default=True,
+    help="Of the cluster; several are measured in turn.",
+)
 @click.option("--peers", is_flag=True, help="Redis and PostgreSQL, each with a replica, in turn with it.")
-@click.option("--against", "baseline",
-              type=click.Path(exists=True, file_okay=False, resolve_path=True, path_type=Path),
-              help="A checkout of another version, measured in turn with the same client.")  # fmt: skip
+@click.option(
+    "--against",
+    "baseline",
+    type=click.Path(exists=True, file_okay=False, resolve_path=True, path_type=Path),
+    help="A checkout of another version, measured in turn with the same client.",
+)
 @click.option("-o", "output", type=click.Choice(["table", "json"]), default="table")
 def bench(
     in_flight: str,

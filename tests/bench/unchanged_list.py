@@ -80,10 +80,16 @@ def _fill(config: ClusterConfig, file: Path) -> None:
         row, requirements = rows[number], rows[number].fit or ANY
         origin = Origin.of(requirements)._replace(row_id=row.row_id).to_stored()
         return Reserve(
-            row.transaction_id, row.faculty_id, config.faculty(row.faculty_id).name,
-            program_ids.setdefault(row.program, len(program_ids) + 1), row.program, config.term, 1, 0,
+            row.transaction_id,
+            row.faculty_id,
+            config.faculty(row.faculty_id).name,
+            program_ids.setdefault(row.program, len(program_ids) + 1),
+            row.program,
+            config.term,
+            1,
+            0,
             fit=requirements._replace(origin=origin),
-        )  # fmt: skip
+        )
 
     write_logs(config, len(rows), request)
 
@@ -122,21 +128,27 @@ def _send_file(api: Api, file: Path) -> dict[str, Any]:
     if "0 new, 0 changed" not in printed:
         raise click.ClickException(f"the list was not recognized: {printed[:500]}")
     return {
-        "sent_as": "file", "megabytes": round(file.stat().st_size / 1e6, 1),
-        "processor_s": round(usage.ru_utime + usage.ru_stime, 1), "peak_mb": usage.ru_maxrss // 1_024,
+        "sent_as": "file",
+        "megabytes": round(file.stat().st_size / 1e6, 1),
+        "processor_s": round(usage.ru_utime + usage.ru_stime, 1),
+        "peak_mb": usage.ru_maxrss // 1_024,
         "events": api.cluster.active()["commit"] - seq,
-    }  # fmt: skip
+    }
 
 
 def _send_json(api: Api, file: Path) -> dict[str, Any]:
     sections = [
         {
-            "id": row["Id"], "faculty": row["Faculty"], "program": row["Course"], "group": row["Section"],
-            "seats": int(row["Enrollment"]), "hours": f"{row['Days']} {row['Time']}",
+            "id": row["Id"],
+            "faculty": row["Faculty"],
+            "program": row["Course"],
+            "group": row["Section"],
+            "seats": int(row["Enrollment"]),
+            "hours": f"{row['Days']} {row['Time']}",
             "details": {"title": row["Title"], "instructor": row["Instructor"]},
         }
         for row in csv.DictReader(io.StringIO(file.read_text()))
-    ]  # fmt: skip
+    ]
     config, body = api.cluster.config, json.dumps({"sections": sections}).encode()
     token = api.token("operator:local", *(f"program:{faculty.id}/*" for faculty in config.faculties))
     api.get("/requests", limit=1)  # waits until the web process has read the log
@@ -147,9 +159,12 @@ def _send_json(api: Api, file: Path) -> dict[str, Any]:
         raise click.ClickException(f"the list was not recognized: {reply['changes']}")
     peak_kb = Path(f"/proc/{web}/status").read_text().split("VmHWM:")[1].split()[0]
     return {
-        "sent_as": "JSON", "megabytes": round(len(body) / 1e6, 1), "processor_s": round(_processor_s(web) - used_s, 1),
-        "peak_mb": int(peak_kb) // 1_024, "events": api.cluster.active()["commit"] - seq,
-    }  # fmt: skip
+        "sent_as": "JSON",
+        "megabytes": round(len(body) / 1e6, 1),
+        "processor_s": round(_processor_s(web) - used_s, 1),
+        "peak_mb": int(peak_kb) // 1_024,
+        "events": api.cluster.active()["commit"] - seq,
+    }
 
 
 def _processor_s(pid: int) -> float:

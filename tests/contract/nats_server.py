@@ -19,20 +19,28 @@ from tests.process.running_cluster import wait_for
 
 RIGHTS = {
     "publish": (
-        "S.log", "S.beacon", "S.to.*",
-        "$JS.API.STREAM.INFO.S", "$JS.API.STREAM.MSG.GET.S", "$JS.API.DIRECT.GET.S",
+        "S.log",
+        "S.beacon",
+        "S.to.*",
+        "$JS.API.STREAM.INFO.S",
+        "$JS.API.STREAM.MSG.GET.S",
+        "$JS.API.DIRECT.GET.S",
     ),
     "subscribe": ("_INBOX.>", "S.beacon", "S.to.*"),
-}  # fmt: skip
+}
 """The permissions that the servers of a cluster need for the stream S."""
 
 ALL_STREAMS = {
     kind: [re.sub(r"\bS\b(?!TREAM)", "*", subject) for subject in subjects] for kind, subjects in RIGHTS.items()
 }
-TWO_ACCOUNTS = {"authorization": {"users": [
-    {"user": "all", "password": "x"},
-    {"user": "server", "password": "x", "permissions": ALL_STREAMS},
-]}}  # fmt: skip
+TWO_ACCOUNTS = {
+    "authorization": {
+        "users": [
+            {"user": "all", "password": "x"},
+            {"user": "server", "password": "x", "permissions": ALL_STREAMS},
+        ]
+    }
+}
 
 PROGRAM = Path(sys.executable).parent / "nats-server"
 

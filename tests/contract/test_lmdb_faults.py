@@ -42,9 +42,13 @@ def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
     with ExitStack() as stack:
 
         def start(
-            log_path: Path = path, *, writes: int = 0, batches: int = 1, prefix: tuple[str, ...] = (),
+            log_path: Path = path,
+            *,
+            writes: int = 0,
+            batches: int = 1,
+            prefix: tuple[str, ...] = (),
             file_bytes_max: int | None = None,
-        ) -> "subprocess.Popen[str]":  # fmt: skip
+        ) -> "subprocess.Popen[str]":
             def limit() -> None:
                 if file_bytes_max is not None:
                     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
@@ -127,18 +131,20 @@ def test_reader_sees_new_batches_after_the_writer_grows_the_lmdb_map(path: Path)
     shutil.rmtree(path)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         assert reader_output_around_growth(
-            log, path,
+            log,
+            path,
             "import sys; from pathlib import Path; from es.log.lmdb_log import LmdbLog",
             "log = LmdbLog.open(Path(sys.argv[1]), readonly=True)",
             "print(log.head().seq, flush=True); input()",
             "print(log.head().seq, sum(len(batch.entries) for batch in log.batches()), flush=True)",
-        ) == ("0\n", "600 600\n")  # fmt: skip
+        ) == ("0\n", "600 600\n")
 
 
 def test_reader_opens_the_log_while_the_writer_grows_the_lmdb_map(path: Path) -> None:
     with closing(LmdbLog.open(path)) as log:
         assert reader_output_around_growth(
-            log, path,
+            log,
+            path,
             "import sys; from pathlib import Path; from es.log import lmdb_log",
             "def opened(*arguments, open_environment=lmdb_log._open_environment):",
             "    environment = open_environment(*arguments)",
@@ -146,7 +152,7 @@ def test_reader_opens_the_log_while_the_writer_grows_the_lmdb_map(path: Path) ->
             "    return environment",
             "lmdb_log._open_environment = opened",
             "print(lmdb_log.LmdbLog.open(Path(sys.argv[1]), readonly=True).head().seq, flush=True)",
-        ) == ("open\n", "600\n")  # fmt: skip
+        ) == ("open\n", "600\n")
 
 
 def test_full_lmdb_map_grows_while_an_iteration_is_open(tmp_path: Path) -> None:
@@ -200,12 +206,14 @@ def test_a_killed_reader_does_not_pin_pages_for_ever(tmp_path: Path) -> None:
 
 
 def test_unexpected_batch_past_the_head_is_reported_as_damage(path: Path) -> None:
-    intruder_script = "\n".join((
-        "import sys, lmdb",
-        "environment = lmdb.open(sys.argv[1], max_dbs=2)",
-        "with environment.begin(write=True, db=environment.open_db(b'batches')) as txn:",
-        "    txn.put((99).to_bytes(8, 'big'), b'strange')",
-    ))  # fmt: skip
+    intruder_script = "\n".join(
+        (
+            "import sys, lmdb",
+            "environment = lmdb.open(sys.argv[1], max_dbs=2)",
+            "with environment.begin(write=True, db=environment.open_db(b'batches')) as txn:",
+            "    txn.put((99).to_bytes(8, 'big'), b'strange')",
+        )
+    )
     with closing(LmdbLog.open(path)) as log:
         subprocess.run([sys.executable, "-c", intruder_script, str(path)], check=True)
         with pytest.raises(LogDamaged, match="past its head, seq 0"):

@@ -302,11 +302,13 @@ def test_wrong_entry_count_in_the_meta_page_is_detected(path: Path) -> None:
 
 def test_concurrent_truncation_is_not_reported_as_damage(tmp_path: Path) -> None:
     path = store_log(tmp_path / "log", SMALL_BATCHES)
-    truncating_script = "\n".join((
-        "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
-        "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
-        "input(); log.write(LogWrite(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
-    ))  # fmt: skip
+    truncating_script = "\n".join(
+        (
+            "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
+            "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
+            "input(); log.write(LogWrite(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
+        )
+    )
     command = [sys.executable, "-c", truncating_script, str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as writer:
         assert writer.stdin is not None and writer.stdout is not None

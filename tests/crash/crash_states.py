@@ -135,9 +135,14 @@ def _broken_states(points: Sequence[CrashPoint], seed: int, states: int, path: P
 
 
 def _check_states(
-    parent: int, points: Sequence[CrashPoint], seed: int, state: Synchronized[int], states: int, path: Path,
+    parent: int,
+    points: Sequence[CrashPoint],
+    seed: int,
+    state: Synchronized[int],
+    states: int,
+    path: Path,
     sender: Connection,
-) -> None:  # fmt: skip
+) -> None:
     """Check crash states in the child process.
 
     The states cycle through the crash points. The seed and a state's number determine its content.

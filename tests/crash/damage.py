@@ -79,10 +79,17 @@ def put_an_old_meta_page_back(rng: random.Random, versions: Sequence[bytes]) -> 
 CORRUPTIONS: Mapping[str, Corruption] = {
     corrupt.__name__.replace("_", " "): corrupt
     for corrupt in (
-        flip_bits, flip_a_meta_bit, scribble, truncate, zero_a_page, zero_a_sector, swap_pages, put_an_old_page_back,
+        flip_bits,
+        flip_a_meta_bit,
+        scribble,
+        truncate,
+        zero_a_page,
+        zero_a_sector,
+        swap_pages,
+        put_an_old_page_back,
         put_an_old_meta_page_back,
     )
-}  # fmt: skip
+}
 
 
 def _page(rng: random.Random, file: bytes) -> int:

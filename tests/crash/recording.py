@@ -74,9 +74,15 @@ def record_calls(library: Path, directory: Path, seed: int, writes: int, *weakne
     directory.mkdir()
     trace = directory / "trace"
     command = [
-        sys.executable, "-m", "tests.crash.writer", str(directory / "log"), str(seed), str(writes),
-        str(directory / "acknowledgements"), *weaknesses,
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "tests.crash.writer",
+        str(directory / "log"),
+        str(seed),
+        str(writes),
+        str(directory / "acknowledgements"),
+        *weaknesses,
+    ]
     environ = {**os.environ, "LD_PRELOAD": str(library), "RECORDER_TRACE": str(trace)}
     die_with_this_process = partial(die_with_parent, os.getpid())
     with stop_signals_deferred():

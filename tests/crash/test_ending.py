@@ -27,9 +27,15 @@ INTERRUPTED = 130
 def test_interrupted_proof_exits_with_130_and_removes_its_files(signal_number: signal.Signals) -> None:
     command = [sys.executable, "-m", "tests.crash.crash_states", "--count", "10000000", "--seed", "3"]
     with subprocess.Popen(
-        command, cwd=REPOSITORY, env=environ(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-        process_group=0, preexec_fn=partial(die_with_parent, os.getpid()),
-    ) as process:  # fmt: skip
+        command,
+        cwd=REPOSITORY,
+        env=environ(),
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        process_group=0,
+        preexec_fn=partial(die_with_parent, os.getpid()),
+    ) as process:
         scratch_pattern = f"{PREFIX}{process.pid}-*"
         wait_for(lambda: list(SCRATCH_ROOT.glob(f"{scratch_pattern}/state")), "the child to check a state")
         os.killpg(process.pid, signal_number)  # signal the whole group, as a terminal does

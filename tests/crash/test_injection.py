@@ -15,15 +15,15 @@ INJECTED = {
     ),
 }
 NOT_INJECTED = {
-    "another file": "7 pwrite64(5</x/log/last-write>, \"\", 1, 0) = -1 EIO (Input/output error) (INJECTED)\n",
+    "another file": '7 pwrite64(5</x/log/last-write>, "", 1, 0) = -1 EIO (Input/output error) (INJECTED)\n',
     "another call": "7 fdatasync(5</x/log/data.mdb>) = 0\n",
     "another thread's": (
         "7  fdatasync(5</x/log/data.mdb> <unfinished ...>\n"
-        "8  pwrite64(6</x/log/other>, \"\", 1, 0) = -1 EIO (Input/output error) (INJECTED)\n"
+        '8  pwrite64(6</x/log/other>, "", 1, 0) = -1 EIO (Input/output error) (INJECTED)\n'
         "7  <... fdatasync resumed>) = 0\n"
     ),
     "nothing": "",
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("case", INJECTED)

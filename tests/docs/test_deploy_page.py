@@ -31,8 +31,11 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     assert aulario("init", "--dir", directory).returncode == 0
     written = subprocess.run(
         [Path(sys.executable).with_name("aulario"), "init", "--dir", directory, "--systemd"],
-        capture_output=True, text=True, check=True, timeout=60,
-    ).stdout.splitlines()  # fmt: skip
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
+    ).stdout.splitlines()
     assert len(written) == 7
     verified = subprocess.run(["systemd-analyze", "verify", *written], capture_output=True, text=True, timeout=60)
     complaints = [line for line in verified.stderr.splitlines() if str(directory) in line or "aulario" in line]

@@ -149,8 +149,13 @@ class Proof:
 
 
 FAULTS: tuple[Callable[[Proof], None], ...] = (
-    Proof.kill_leader, Proof.kill_another, Proof.kill_majority, Proof.kill_all, Proof.kill_primary_too, Proof.put_back,
-)  # fmt: skip
+    Proof.kill_leader,
+    Proof.kill_another,
+    Proof.kill_majority,
+    Proof.kill_all,
+    Proof.kill_primary_too,
+    Proof.put_back,
+)
 
 
 def nats_cluster(count: int, seed: int) -> RunSeriesSummary:

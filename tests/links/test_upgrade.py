@@ -44,11 +44,14 @@ class ReleasedCluster:
 
     def install(self):
         self.run_release("init", "--faculties", 1)
-        self.machines.run("a", (
-            r"""sed -i -e '/^name = "a"$/,/^data/ s/127\.0\.0\.1/10.0.0.11/' """
-            r"""-e '/^name = "b"$/,/^data/ s/127\.0\.0\.1/10.0.0.12/' """
-            r"""-e 's/127\.0\.0\.1/10.0.0.13/' cluster/aulario.toml"""
-        ))  # fmt: skip
+        self.machines.run(
+            "a",
+            (
+                r"""sed -i -e '/^name = "a"$/,/^data/ s/127\.0\.0\.1/10.0.0.11/' """
+                r"""-e '/^name = "b"$/,/^data/ s/127\.0\.0\.1/10.0.0.12/' """
+                r"""-e 's/127\.0\.0\.1/10.0.0.13/' cluster/aulario.toml"""
+            ),
+        )
         source = self.directory("a")
         for machine, moved in (("b", ["server-b"]), ("witness", ["witness", "faculty-1"])):
             target = self.directory(machine)

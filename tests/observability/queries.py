@@ -79,10 +79,15 @@ def alert_expressions() -> Iterator[Expression]:
 def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
     """Replace Grafana's variables, with all clusters and terms selected."""
     values = {
-        "cluster": ".+", "messenger": ".+", "term": ".+", "__range": f"{range_s}s", "__range_s": range_s,
-        "__interval": f"{step_s}s", "__interval_ms": step_s * 1_000,
+        "cluster": ".+",
+        "messenger": ".+",
+        "term": ".+",
+        "__range": f"{range_s}s",
+        "__range_s": range_s,
+        "__interval": f"{step_s}s",
+        "__interval_ms": step_s * 1_000,
         "__rate_interval": f"{max(step_s + INTERVAL_S, 4 * INTERVAL_S)}s",
-    }  # fmt: skip
+    }
     return re.sub(r"\$(\w+)", lambda match: str(values[match[1]]), expr)
 
 

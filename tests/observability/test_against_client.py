@@ -59,9 +59,13 @@ class Client:
     def request(self):
         began_s = time.monotonic()
         reply = ask(
-            principals.faculty(1), self._endpoint, ProgramRequest("Algebra", 1, 0), AdaptiveTimeout(),
-            context=self._sockets, security=self._security,
-        )  # fmt: skip
+            principals.faculty(1),
+            self._endpoint,
+            ProgramRequest("Algebra", 1, 0),
+            AdaptiveTimeout(),
+            context=self._sockets,
+            security=self._security,
+        )
         ended_s = time.monotonic()
         assert reply.res.status in ("ACCEPTED", "DENIED")
         self.results.append(Result(ended_s - began_s, ended_s))

@@ -85,8 +85,10 @@ def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(t
     assert text.count(f'cluster: "{config.cluster_id}"') == 6
     assert 'instance: "faculty-2"' in text
     assert {path.name for path in (tmp_path / "prometheus").iterdir()} == {
-        "prometheus.yml", "recording.yml", "alerts.yml",
-    }  # fmt: skip
+        "prometheus.yml",
+        "recording.yml",
+        "alerts.yml",
+    }
 
 
 def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:

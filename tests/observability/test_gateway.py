@@ -49,9 +49,12 @@ def targets(gateway):
 def test_service_discovery_lists_each_process_at_the_gateways_address(gateway, config):
     groups = targets(gateway)
     assert [(group["labels"]["job"], group["labels"]["instance"]) for group in groups] == [
-        ("aulario-server", "server-a"), ("aulario-server", "server-b"), ("aulario-witness", "witness"),
-        ("aulario-faculty", "faculty-1"), ("aulario-web", "web-a"),
-    ]  # fmt: skip
+        ("aulario-server", "server-a"),
+        ("aulario-server", "server-b"),
+        ("aulario-witness", "witness"),
+        ("aulario-faculty", "faculty-1"),
+        ("aulario-web", "web-a"),
+    ]
     assert {(*group["targets"], group["labels"]["cluster"]) for group in groups} == {("box:19690", config.cluster_id)}
 
 

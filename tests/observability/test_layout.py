@@ -16,12 +16,19 @@ GRID_COLUMN_PX, GAP_PX = 53, 8
 
 FIRST_SCREEN = {
     "cluster": {
-        "Primaries", "Up-to-date backups", "Latency, median", "Last failover took", "Firing alerts", "Latency",
-        "Failed requests", "Servers", "Failovers",
+        "Primaries",
+        "Up-to-date backups",
+        "Latency, median",
+        "Last failover took",
+        "Firing alerts",
+        "Latency",
+        "Failed requests",
+        "Servers",
+        "Failovers",
     },
     "allocation": {"Free classrooms", "Firing alerts", "Whole request", "Results by status", "Classrooms", "Labs"},
     "messages": {"Stores", "Firing alerts", "Publishing", "Services", "Store lag"},
-}  # fmt: skip
+}
 
 each_board = pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
 

@@ -63,17 +63,21 @@ def test_failover_panel_shows_separate_durations_of_close_failovers_for_fifteen_
         *failover("server-a", 11, 3_240, 0.5, 0.125, "_ {}+0x23 stale"),
         series("up", "server-a", "1+0x400"),
     ]
-    check("1h", inputs, [
-        *(
-            shows("cluster: Failovers", at_s, (4.5, first), (0.625, second), ref=1, range_s=15 * DAY_S)
-            for at_s in (3_600, 7 * DAY_S + 777, 15 * DAY_S)
-        ),
-        shows("cluster: Failovers", 7_200, ref=1),  # still exported, but not in the last 30 minutes
-        shows("cluster: Last failover took", 14 * DAY_S, (0.625, second)),
-        shows("cluster: Last failover was", 14 * DAY_S, 3_240_000),
-        shows("cluster: Failovers, 24 h", DAY_S, 2),
-        shows("cluster: Failovers, 24 h", DAY_S + 3_600, 0),
-    ])  # fmt: skip
+    check(
+        "1h",
+        inputs,
+        [
+            *(
+                shows("cluster: Failovers", at_s, (4.5, first), (0.625, second), ref=1, range_s=15 * DAY_S)
+                for at_s in (3_600, 7 * DAY_S + 777, 15 * DAY_S)
+            ),
+            shows("cluster: Failovers", 7_200, ref=1),  # still exported, but not in the last 30 minutes
+            shows("cluster: Last failover took", 14 * DAY_S, (0.625, second)),
+            shows("cluster: Last failover was", 14 * DAY_S, 3_240_000),
+            shows("cluster: Failovers, 24 h", DAY_S, 2),
+            shows("cluster: Failovers, 24 h", DAY_S + 3_600, 0),
+        ],
+    )
 
 
 def server(name, role, up="1+0x5", lag=0, **gauges):
@@ -105,14 +109,17 @@ def test_up_to_date_backups_panel_counts_only_backups_that_can_take_over(check, 
 
 def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
     gauges = {
-        "server-a": ("chat_screens", "chat_groups"), "binder": ("chat_lock_services",),
-        "store-1": ("chat_messages",), "faculty-1": ("aulario_inflight",),
-    }  # fmt: skip
+        "server-a": ("chat_screens", "chat_groups"),
+        "binder": ("chat_lock_services",),
+        "store-1": ("chat_messages",),
+        "faculty-1": ("aulario_inflight",),
+    }
     inputs = [series("up", instance, "1 1 _ 0+0x5") for instance in gauges]
     inputs += [series(metric, instance, "1 1") for instance, metrics in gauges.items() for metric in metrics]
-    titles = ("allocation: In progress", *(
-        f"messages: {title}" for title in ("Lock services", "Clients", "Groups", "Messages")
-    ))  # fmt: skip
+    titles = (
+        "allocation: In progress",
+        *(f"messages: {title}" for title in ("Lock services", "Clients", "Groups", "Messages")),
+    )
     expectations = [expectation for title in titles for expectation in (shows(title, 5, 1), shows(title, 30))]
     check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30)])
 
@@ -125,9 +132,14 @@ def test_every_event_is_counted_in_exactly_one_step(check):
         series("rsm_failovers_total", "server-a", "_ 0 1 2 stale _ 3 3 3 stale 0 0 0", kind="failover"),
     ]
     counts = (1, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0)
-    check("2s", inputs, [
-        shows("cluster: Planned switchovers", 2 * index + 1, count, step_s=2) for index, count in enumerate(counts, 1)
-    ])  # fmt: skip
+    check(
+        "2s",
+        inputs,
+        [
+            shows("cluster: Planned switchovers", 2 * index + 1, count, step_s=2)
+            for index, count in enumerate(counts, 1)
+        ],
+    )
 
 
 def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
@@ -139,12 +151,16 @@ def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
         series("rsm_state_comparisons_total", "server-a", "0+1x31"),
         series("rsm_state_comparisons_total", "server-b", "0+0x31"),
     ]
-    check("1m", inputs, [
-        shows("cluster: Servers", 1_800, (-1, a), step_s=1_800),
-        shows("cluster: Lag in time", 1_800, (7, a), step_s=1_800),
-        shows("cluster: State digests", 1_800, (2, a), (0, b), step_s=1_800),
-        shows("cluster: State digests", 1_800, (1, a), (0, b)),
-    ])  # fmt: skip
+    check(
+        "1m",
+        inputs,
+        [
+            shows("cluster: Servers", 1_800, (-1, a), step_s=1_800),
+            shows("cluster: Lag in time", 1_800, (7, a), step_s=1_800),
+            shows("cluster: State digests", 1_800, (2, a), (0, b), step_s=1_800),
+            shows("cluster: State digests", 1_800, (1, a), (0, b)),
+        ],
+    )
 
 
 def test_digest_panel_omits_a_server_whose_log_grows_without_digest_comparisons(check):
@@ -188,14 +204,19 @@ def test_lag_rises_while_the_backup_is_down(check):
         *replica("a", "primary", "0+10x120"),
         *replica("b", "backup", "0+10x3 stale _x95 1000+10x20", "1x3 0x95 1x20", "0x3 stale _x95 0x20"),
     ]
-    check("1m", inputs, [
-        shows("cluster: Lag in events", 3 * 60, (0, BACKUP)),
-        shows("cluster: Lag in events", 4 * 60, (10, BACKUP)),
-        shows("cluster: Lag in events", 90 * 60, (870, BACKUP)),
-        shows("cluster: Lag in time", 90 * 60, (86 * 60, BACKUP)),
-        shows("cluster: Lag in events", 110 * 60, (0, BACKUP)),
-        shows("cluster: Lag in time", 110 * 60, (0, BACKUP)),
-    ], rules=True)  # fmt: skip
+    check(
+        "1m",
+        inputs,
+        [
+            shows("cluster: Lag in events", 3 * 60, (0, BACKUP)),
+            shows("cluster: Lag in events", 4 * 60, (10, BACKUP)),
+            shows("cluster: Lag in events", 90 * 60, (870, BACKUP)),
+            shows("cluster: Lag in time", 90 * 60, (86 * 60, BACKUP)),
+            shows("cluster: Lag in events", 110 * 60, (0, BACKUP)),
+            shows("cluster: Lag in time", 110 * 60, (0, BACKUP)),
+        ],
+        rules=True,
+    )
 
 
 def test_lag_panel_rises_for_a_partitioned_backup_that_reports_no_lag(check):
@@ -263,13 +284,21 @@ def test_firing_alerts_are_named_and_colored_by_severity(check, board):
         alert("NoPrimary", "critical", "_ _ 1 stale"),
     ]
     missing = shows(title, 180, ref=no_data) | {"exp_samples": [{"labels": "{}", "value": -1}]}
-    check("1m", inputs, [
-        shows(title, 0, 0, ref=none), shows(title, 0, ref=warning), shows(title, 0, ref=no_data),
-        shows(title, 60, ref=none), shows(title, 60, ref=critical),
-        shows(title, 120, (1, {"alertname": "LabsExhausted"}), ref=warning),
-        shows(title, 120, (2, {"alertname": "NoPrimary"}), ref=critical),
-        shows(title, 180, ref=none), missing,
-    ])  # fmt: skip
+    check(
+        "1m",
+        inputs,
+        [
+            shows(title, 0, 0, ref=none),
+            shows(title, 0, ref=warning),
+            shows(title, 0, ref=no_data),
+            shows(title, 60, ref=none),
+            shows(title, 60, ref=critical),
+            shows(title, 120, (1, {"alertname": "LabsExhausted"}), ref=warning),
+            shows(title, 120, (2, {"alertname": "NoPrimary"}), ref=critical),
+            shows(title, 180, ref=none),
+            missing,
+        ],
+    )
     panel = find_panel(board, "Firing alerts")
     assert panel["options"]["textMode"] == "name"
     legends = [target["legendFormat"] for target in panel["targets"]]

@@ -17,10 +17,14 @@ REPOSITORY = Path(__file__).parents[2]
 DEPENDENCIES = Path(click.__file__).parents[1]
 
 OPTIONS = (
-    "--quiet", "--disable-pip-version-check", "--no-index", "--no-deps", "--no-build-isolation",
+    "--quiet",
+    "--disable-pip-version-check",
+    "--no-index",
+    "--no-deps",
+    "--no-build-isolation",
     "--ignore-installed",  # the borrowed packages may include this project
     "--no-compile",  # Python compiles what it imports
-)  # fmt: skip
+)
 
 
 class Environment(NamedTuple):
@@ -42,9 +46,14 @@ class Environment(NamedTuple):
     def run(self, program: str, *arguments: object, cwd: Path | None = None) -> subprocess.CompletedProcess[str]:
         """Run a program from `bin/`."""
         return subprocess.run(
-            [self.directory / "bin" / program, *map(str, arguments)], cwd=cwd or self.home, env=self.environ,
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WITHIN_S,
-        )  # fmt: skip
+            [self.directory / "bin" / program, *map(str, arguments)],
+            cwd=cwd or self.home,
+            env=self.environ,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=WITHIN_S,
+        )
 
 
 def installed(directory: Path, *arguments: str) -> Environment:

@@ -129,9 +129,11 @@ def test_the_build_context_has_the_sources_of_the_wheel_and_no_other_directory()
     assert first == "*"
     assert included == {
         *project["tool"]["hatch"]["build"]["targets"]["wheel"]["only-include"],
-        *project["project"]["license-files"], project["project"]["readme"], "pyproject.toml",
+        *project["project"]["license-files"],
+        project["project"]["readme"],
+        "pyproject.toml",
         *only_match(r"^COPY (requirements.+) \./", IMAGE).split(),
-    }  # fmt: skip
+    }
 
 
 def test_every_download_is_pinned_by_hash():

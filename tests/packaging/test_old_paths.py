@@ -18,9 +18,10 @@ TOOLS = ("tests", "grafana")
 """Where developers' tools are."""
 
 INSTALLED = [
-    name for name in FIRST_MODULES
+    name
+    for name in FIRST_MODULES
     if not (MOVED.get(name) or MOVED.get(name.rpartition(".")[0]) or name).startswith(TOOLS)
-]  # fmt: skip
+]
 
 IMPORT_EACH = """
 import json, sys
@@ -72,12 +73,30 @@ assert ops.prove.disks is disks and disks.__file__.endswith("disks.py") and writ
 
 COMMANDS = ("ops", "ops.cli", "ops.sim")
 TOOL_COMMANDS = (
-    "ops.bench", "ops.flood", "ops.metrics_cost", "ops.soak", "ops.lab.bench.throughput", "ops.dashboards",
-    *(f"ops.prove.{name}" for name in (
-        "all", "crash_states", "damaged_files", "failing_calls", "failing_disks", "failing_servers", "hostile_frames",
-        "links", "power_cuts", "report", "scarcity", "tampering",
-    )),
-)  # fmt: skip
+    "ops.bench",
+    "ops.flood",
+    "ops.metrics_cost",
+    "ops.soak",
+    "ops.lab.bench.throughput",
+    "ops.dashboards",
+    *(
+        f"ops.prove.{name}"
+        for name in (
+            "all",
+            "crash_states",
+            "damaged_files",
+            "failing_calls",
+            "failing_disks",
+            "failing_servers",
+            "hostile_frames",
+            "links",
+            "power_cuts",
+            "report",
+            "scarcity",
+            "tampering",
+        )
+    ),
+)
 
 
 def test_every_original_path_imports_the_moved_module_itself(from_wheel: Environment) -> None:

@@ -18,10 +18,17 @@ from tests.waiting import WITHIN_S
 @contextmanager
 def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
     """Run the web server, and yield the address that it prints to `stdout`."""
-    with open(reader, encoding="utf-8") as printed, subprocess.Popen(
-        [installed.directory / "bin/aulario", "web", "--dir", "pages"], cwd=installed.home, env=installed.environ,
-        stdout=stdout, stderr=subprocess.PIPE, text=True,
-    ) as pages:  # fmt: skip
+    with (
+        open(reader, encoding="utf-8") as printed,
+        subprocess.Popen(
+            [installed.directory / "bin/aulario", "web", "--dir", "pages"],
+            cwd=installed.home,
+            env=installed.environ,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            text=True,
+        ) as pages,
+    ):
         os.close(stdout)
         try:
             line = printed.readline()

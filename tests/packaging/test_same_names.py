@@ -47,9 +47,13 @@ def test_cluster_runs_when_third_party_packages_have_the_same_names(shared: Envi
     create_same_named_packages(tmp_path)
     options = ("--dir", "cluster", "--base-port", str(find_free_base_port()), "--faculties", "1", "--profile", "slow")
     with subprocess.Popen(
-        [shared.directory / "bin/aulario", "up", *options, "-o", "json"], cwd=tmp_path, env=shared.environ,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    ) as up:  # fmt: skip
+        [shared.directory / "bin/aulario", "up", *options, "-o", "json"],
+        cwd=tmp_path,
+        env=shared.environ,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as up:
         try:
             assert up.stdout is not None
             line = up.stdout.readline()

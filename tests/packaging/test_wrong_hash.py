@@ -32,8 +32,11 @@ def install(requirement: str, directory: Path) -> subprocess.CompletedProcess[st
     target = ("--target", str(directory / "installed"), "--no-deps", "--no-cache-dir", "--disable-pip-version-check")
     return subprocess.run(
         [sys.executable, "-m", "pip", "install", "--require-hashes", *target, "-r", str(lock)],
-        capture_output=True, text=True, timeout=WITHIN_S, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=WITHIN_S,
+        check=False,
+    )
 
 
 def test_a_package_with_another_hash_than_the_locked_one_is_not_installed(tmp_path: Path) -> None:

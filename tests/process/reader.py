@@ -116,10 +116,14 @@ class Reader:
         terminal = self.home.parent / f"terminal-{self._terminals}"
         with terminal.open("wb") as screen:
             process = subprocess.Popen(
-                ["bash", "-c", f"exec {command}"], cwd=self.home, env=self.environ,
-                stdin=subprocess.DEVNULL, stdout=screen, stderr=subprocess.STDOUT,
+                ["bash", "-c", f"exec {command}"],
+                cwd=self.home,
+                env=self.environ,
+                stdin=subprocess.DEVNULL,
+                stdout=screen,
+                stderr=subprocess.STDOUT,
                 preexec_fn=partial(die_with_parent, os.getpid()),
-            )  # fmt: skip
+            )
         self._background.append(process)
 
         def is_over() -> bool:

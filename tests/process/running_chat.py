@@ -113,9 +113,12 @@ async def party(
 
 @asynccontextmanager
 async def _party(
-    chat: RunningChat, sockets: Sockets, users: Mapping[str, Collection[str]], censors: Sequence[str],
+    chat: RunningChat,
+    sockets: Sockets,
+    users: Mapping[str, Collection[str]],
+    censors: Sequence[str],
     advertisers: Sequence[str],
-) -> AsyncIterator[Party]:  # fmt: skip
+) -> AsyncIterator[Party]:
     config = chat.config
     operator = RpcClient(config, OPERATOR, sockets)
     for group in dict.fromkeys(group for groups in users.values() for group in groups):

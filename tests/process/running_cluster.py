@@ -101,10 +101,19 @@ class RunningCluster:
     def start(self) -> None:
         """Start `aulario up` and wait until it reports readiness. Fail the test if it exits first."""
         self._up = spawn(
-            "up", "--dir", self.directory, "--base-port", self.base_port, "-o", "json", *BOTH_PATTERNS,
-            *SERVERS, *self._options,
-            settings=self._settings, stderr=self.directory.with_suffix(".stderr"),
-        )  # fmt: skip
+            "up",
+            "--dir",
+            self.directory,
+            "--base-port",
+            self.base_port,
+            "-o",
+            "json",
+            *BOTH_PATTERNS,
+            *SERVERS,
+            *self._options,
+            settings=self._settings,
+            stderr=self.directory.with_suffix(".stderr"),
+        )
         assert self._up.stdout is not None
         line = self._up.stdout.readline()
         if not line:

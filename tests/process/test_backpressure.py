@@ -17,6 +17,11 @@ def test_busy_process_survives_a_full_queue_and_receives_again(kind: str) -> Non
     """libzmq aborts a process whose queue is full while ZeroMQ heartbeats are enabled."""
     process = subprocess.run(
         [sys.executable, "-m", "tests.process.busy_loop", kind],
-        cwd=REPOSITORY, env=environ(), capture_output=True, text=True, timeout=WITHIN_S, check=False,
-    )  # fmt: skip
+        cwd=REPOSITORY,
+        env=environ(),
+        capture_output=True,
+        text=True,
+        timeout=WITHIN_S,
+        check=False,
+    )
     assert (process.returncode, process.stdout.split()) == (0, [str(ROUNDS)]), process.stderr

@@ -59,9 +59,15 @@ def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(t
     command = [*command_prefix(), "demo", "--seed", "7", "--dir", "new"]
     in_terminal = [sys.executable, "-c", "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)", *command]
     process = subprocess.run(
-        in_terminal, cwd=tmp_path, env=environ(SLOW | {"COLUMNS": "100"}), stdin=subprocess.DEVNULL,
-        capture_output=True, text=True, timeout=WITHIN_S, check=False,
-    )  # fmt: skip
+        in_terminal,
+        cwd=tmp_path,
+        env=environ(SLOW | {"COLUMNS": "100"}),
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=WITHIN_S,
+        check=False,
+    )
     assert process.returncode == 0, process.stdout
     *summary, _command_with_long_path = click.unstyle(process.stdout).splitlines()
     assert len(summary) < 24

@@ -19,9 +19,7 @@ from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol
 
 CLUSTER = ("--faculties", 0)
-SETTINGS = {
-    "AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_SHRINK_MS": "60000", "AULARIO_TIMING_GRACE_MS": "61000"
-}  # fmt: skip
+SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_SHRINK_MS": "60000", "AULARIO_TIMING_GRACE_MS": "61000"}
 """The backup is waited for, however slow strace makes it."""
 TRANSACTIONS = 15
 FLUSHES = "fdatasync|fsync|msync"

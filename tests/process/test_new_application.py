@@ -39,9 +39,13 @@ def test_example_programs_print_the_documented_output(session: str, tmp_path: Pa
     script = commands.replace("kill -9", f"{ONCE_IN_SYNC}kill -9") + "\nwait"
     script = script.replace("aulario init", f"aulario init --base-port {find_free_base_port()}")
     shell = subprocess.Popen(
-        ["bash", "-c", script], cwd=tmp_path, stdout=subprocess.PIPE, text=True, start_new_session=True,
+        ["bash", "-c", script],
+        cwd=tmp_path,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
         env=environ({"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}),
-    )  # fmt: skip
+    )
     try:
         printed, _ = shell.communicate(timeout=WITHIN_S)
     except subprocess.TimeoutExpired:

@@ -62,11 +62,15 @@ def test_latency_summary_of_every_request_phase_matches_the_raw_timings(run: Pat
         for leg in rows(run / "legs.csv")
     }
     columns = {
-        ("server", "sol_prop"): "server_sol_prop_us", ("server", "ack_res"): "server_ack_res_us",
-        ("server", "sol_res"): "server_sol_res_us", ("faculty", "sol_prop"): "faculty_sol_prop_us",
-        ("faculty", "ack_res"): "faculty_ack_res_us", ("faculty", "sol_res"): "faculty_sol_res_us",
-        ("faculty", "program"): "faculty_us", ("program", "program"): "program_us",
-    }  # fmt: skip
+        ("server", "sol_prop"): "server_sol_prop_us",
+        ("server", "ack_res"): "server_ack_res_us",
+        ("server", "sol_res"): "server_sol_res_us",
+        ("faculty", "sol_prop"): "faculty_sol_prop_us",
+        ("faculty", "ack_res"): "faculty_ack_res_us",
+        ("faculty", "sol_res"): "faculty_sol_res_us",
+        ("faculty", "program"): "faculty_us",
+        ("program", "program"): "program_us",
+    }
     assert len(legs) == len(LOADS) * len(columns)
     for pattern, classrooms, labs in LOADS:
         load_rows = [row for row in requests if row["term"] == f"{pattern}-{classrooms}-{labs}-1"]

@@ -50,8 +50,10 @@ class LedgerCluster:
     def _start(self, *arguments: str) -> subprocess.Popen[bytes]:
         return subprocess.Popen(
             [sys.executable, "-m", "tests.process.ledger_server", *arguments],
-            cwd=REPOSITORY, env=environ(), preexec_fn=partial(die_with_parent, os.getpid()),
-        )  # fmt: skip
+            cwd=REPOSITORY,
+            env=environ(),
+            preexec_fn=partial(die_with_parent, os.getpid()),
+        )
 
     def in_sync(self) -> bool:
         """Return whether both servers are in sync."""

@@ -43,8 +43,12 @@ def directory(tmp_path: Path) -> Path:
     for last in (driver.batches[-3], driver.batches[-1]):
         for server in config.servers:
             log = LmdbLog.open(server.data)
-            log.write(LogWrite([batch for batch in driver.batches if log.head().seq < batch.last_seq <= last.last_seq],
-                            commit_seq=last.last_seq))  # fmt: skip
+            log.write(
+                LogWrite(
+                    [batch for batch in driver.batches if log.head().seq < batch.last_seq <= last.last_seq],
+                    commit_seq=last.last_seq,
+                )
+            )
             log.close()
         if last is not driver.batches[-1]:
             server_a, keys = config.server("a"), SigningKeys(config.keys, "a")

@@ -18,8 +18,12 @@ def test_throughput_benchmark_reports_a_positive_transaction_rate(route: str) ->
     words = ("--through", route, "--in-flight", "5", "--seconds", "0.2", "--runs", "1", "-o", "json")
     process = subprocess.run(
         [sys.executable, "-m", "tests.bench.throughput", *words],
-        env=environ(), capture_output=True, text=True, timeout=2 * WITHIN_S, check=False,
-    )  # fmt: skip
+        env=environ(),
+        capture_output=True,
+        text=True,
+        timeout=2 * WITHIN_S,
+        check=False,
+    )
     assert process.returncode == 0, process.stderr
     [row] = json.loads(process.stdout)
     assert row["in_flight"] == 5 and row["per_second"] > 0 and row["cluster_cpu_us"] > 0
@@ -31,7 +35,11 @@ def test_comparison_checks_the_real_job_on_both_systems() -> None:
     words = ("--workload", "sections", "--rounds", "1", "--requests", "100", "--warm-up", "50", "--alone", "5")
     process = subprocess.run(
         [sys.executable, "-m", "tests.bench.comparison", *words],
-        env=environ(), capture_output=True, text=True, timeout=4 * WITHIN_S, check=False,
-    )  # fmt: skip
+        env=environ(),
+        capture_output=True,
+        text=True,
+        timeout=4 * WITHIN_S,
+        check=False,
+    )
     assert process.returncode == 0, process.stderr
     assert "arrays" in process.stdout and "TLS, prepared" in process.stdout and "Checked" in process.stdout

@@ -36,8 +36,11 @@ def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[su
     command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
     process = subprocess.Popen(
         [*command_prefix(), *command, *options],
-        cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-    )  # fmt: skip
+        cwd=REPOSITORY,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     with process:
         try:
             assert process.stdout is not None
@@ -121,9 +124,14 @@ def retry_arguments_after_lost_output(directory: Path, *option: str) -> list[str
     command = ["request", "--dir", str(directory), "--faculty", "1", "Historia del Arte", "1", "0", "--new", *option]
     with open("/dev/full", "wb") as full:
         process = subprocess.run(
-            [*command_prefix(), *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True,
-            timeout=WITHIN_S, check=False,
-        )  # fmt: skip
+            [*command_prefix(), *command],
+            cwd=REPOSITORY,
+            stdout=full,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=WITHIN_S,
+            check=False,
+        )
     expected = "Error: the output was lost: stdout: No space left on device; the outcome is ACCEPTED"
     assert (process.returncode, process.stderr.startswith(expected)) == (3, True), process.stderr
     assert process.stderr.count("\n") == 1
@@ -269,10 +277,12 @@ def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) ->
                 assert program == "aulario"
                 started.append(
                     subprocess.Popen(
-                        [*command_prefix(), *arguments], cwd=tmp_path, stderr=subprocess.DEVNULL,
+                        [*command_prefix(), *arguments],
+                        cwd=tmp_path,
+                        stderr=subprocess.DEVNULL,
                         env={**os.environ, "PYTHONPATH": str(REPOSITORY)},
                     )
-                )  # fmt: skip
+                )
             deadline_s = time.monotonic() + WITHIN_S
             while (reason := why_cluster_not_ready(status(directory))) is not None:
                 assert time.monotonic() < deadline_s, reason
@@ -357,5 +367,8 @@ def test_faculties_that_an_import_adds_need_no_process_and_survive_a_restart(tmp
         assert aulario("request", "--dir", directory, "--faculty", 3, "Midwifery", 1, 0).returncode == 0
         rows = csv.DictReader(aulario("allocations", "--dir", directory, "-o", "csv").stdout.splitlines())
         assert {(row["faculty"], row["program"]) for row in rows} == {
-            ("Nursing", "Anatomy"), ("Law", "Torts"), ("Ingeniería", "Civil"), ("Nursing", "Midwifery"),
-        }  # fmt: skip
+            ("Nursing", "Anatomy"),
+            ("Law", "Torts"),
+            ("Ingeniería", "Civil"),
+            ("Nursing", "Midwifery"),
+        }

@@ -136,9 +136,12 @@ def test_start_and_failover_fit_a_terminal_of_100_columns(tmp_path, options, aft
         "2",
     ]
     process = subprocess.Popen(
-        [*command_prefix(), "up", *options], cwd=tmp_path, stdout=terminal, stderr=terminal,
+        [*command_prefix(), "up", *options],
+        cwd=tmp_path,
+        stdout=terminal,
+        stderr=terminal,
         env={**os.environ, "PYTHONPATH": str(REPOSITORY)},
-    )  # fmt: skip
+    )
     try:
         console = Console(screen)
         console.expect(r"^ready: servers a tcp://\S+ \(primary\)")

@@ -249,12 +249,26 @@ def test_message_without_valid_transaction_id_is_answered_with_an_empty_id(
 @pytest.mark.parametrize(
     ("field", "value"),
     [
-        ("salones", -1), ("salones", 1001), ("salones", True), ("salones", 7.0), ("salones", "7"), ("salones", None),
-        ("laboratorios", -1), ("laboratorios", 1001), ("faculty_id", -1), ("faculty_id", "1"), ("program_id", 2**40),
-        ("programa", ""), ("programa", "x" * 201), ("facultad", 5), ("semester", "x" * 201), ("parcial", 1),
-        ("tipo", "HOLA"), ("tipo", None),
+        ("salones", -1),
+        ("salones", 1001),
+        ("salones", True),
+        ("salones", 7.0),
+        ("salones", "7"),
+        ("salones", None),
+        ("laboratorios", -1),
+        ("laboratorios", 1001),
+        ("faculty_id", -1),
+        ("faculty_id", "1"),
+        ("program_id", 2**40),
+        ("programa", ""),
+        ("programa", "x" * 201),
+        ("facultad", 5),
+        ("semester", "x" * 201),
+        ("parcial", 1),
+        ("tipo", "HOLA"),
+        ("tipo", None),
     ],
-)  # fmt: skip
+)
 @per_encoding
 def test_error_names_the_field_that_is_out_of_range(
     running: RunningCluster, clients: Clients, term: str, encoding: str, field: str, value: object

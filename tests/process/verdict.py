@@ -34,12 +34,18 @@ class Journal:
         """Return the results with status ACCEPTED, for the log checker."""
         return [
             ObservedAllocation(
-                transaction_id, faculty_id, res["recibo"]["seq"], res["recibo"]["hash"],
-                res["aulas"], res["laboratorios"], res["moviles"], res["recibo"]["epoch"],
+                transaction_id,
+                faculty_id,
+                res["recibo"]["seq"],
+                res["recibo"]["hash"],
+                res["aulas"],
+                res["laboratorios"],
+                res["moviles"],
+                res["recibo"]["epoch"],
             )
             for (faculty_id, transaction_id), res in self._first.items()
             if res["status"] == "ACCEPTED"
-        ]  # fmt: skip
+        ]
 
 
 def _without_copies(result: Message) -> Message:

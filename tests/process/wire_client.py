@@ -49,10 +49,17 @@ def new_id() -> str:
 def sol(term: str, classrooms: int, labs: int, **fields: Any) -> Message:
     """Return a room request (a SOL message). `fields` overrides or adds fields."""
     return {
-        "tipo": "SOL", "transaction_id": new_id(), "faculty_id": 501, "facultad": "Facultad de pruebas",
-        "program_id": 1, "programa": "Programa de pruebas", "semester": term,
-        "salones": classrooms, "laboratorios": labs, **fields,
-    }  # fmt: skip
+        "tipo": "SOL",
+        "transaction_id": new_id(),
+        "faculty_id": 501,
+        "facultad": "Facultad de pruebas",
+        "program_id": 1,
+        "programa": "Programa de pruebas",
+        "semester": term,
+        "salones": classrooms,
+        "laboratorios": labs,
+        **fields,
+    }
 
 
 def ack(request: Message, confirm: str = "ACCEPT", *, named: bool = True) -> Message:
@@ -67,9 +74,11 @@ def ack(request: Message, confirm: str = "ACCEPT", *, named: bool = True) -> Mes
 def lib(request: Message, reason: str = "gotera") -> Message:
     """Return the message (LIB) that releases the rooms of `request`."""
     return {
-        "tipo": "LIB", "transaction_id": request["transaction_id"], "faculty_id": request["faculty_id"],
+        "tipo": "LIB",
+        "transaction_id": request["transaction_id"],
+        "faculty_id": request["faculty_id"],
         "reason": reason,
-    }  # fmt: skip
+    }
 
 
 def cie(term: str) -> Message:

@@ -56,8 +56,11 @@ def check(decoder: Decoder, frame: bytes) -> None:
 # --- clients
 
 _NUMBERS: Final[dict[type, tuple[str, ...]]] = {
-    Reserve: COUNTS + IDS, ReleaseRequest: IDS, Proposal: ("vence",), TermClosedReply: ("reservas",),
-}  # fmt: skip
+    Reserve: COUNTS + IDS,
+    ReleaseRequest: IDS,
+    Proposal: ("vence",),
+    TermClosedReply: ("reservas",),
+}
 
 
 def _requests_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:

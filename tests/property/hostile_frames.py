@@ -40,9 +40,15 @@ hashes = st.binary(min_size=HASH_BYTES, max_size=HASH_BYTES)
 numbers = st.integers(0, 1 << 40)
 member_values = st.sampled_from([Member("a", "1"), Member("b", "2")])
 entries = st.builds(
-    LogEntry, st.just(0), st.just("rooms"), st.just("Reserved"), st.just(1), st.text(max_size=9),
-    st.binary(max_size=16), st.tuples(numbers, st.text(max_size=9), st.none()),
-)  # fmt: skip
+    LogEntry,
+    st.just(0),
+    st.just("rooms"),
+    st.just("Reserved"),
+    st.just(1),
+    st.text(max_size=9),
+    st.binary(max_size=16),
+    st.tuples(numbers, st.text(max_size=9), st.none()),
+)
 batches = st.builds(
     encode_batch, numbers, st.integers(1, 1 << 40), hashes, numbers, st.lists(entries, min_size=1, max_size=1)
 )
@@ -90,9 +96,15 @@ node_frames = st.one_of(
     registers.map(lambda register: register.pack()),
 )
 heartbeat_frames = st.builds(
-    ServerHeartbeat, st.just("a"), st.sampled_from(["primary", "backup"]), numbers, numbers, st.booleans(),
-    st.just("tcp://127.0.0.1:1"), st.sampled_from([(), ("a",), ("a", "b")]),
-).map(encode_node_beat)  # fmt: skip
+    ServerHeartbeat,
+    st.just("a"),
+    st.sampled_from(["primary", "backup"]),
+    numbers,
+    numbers,
+    st.booleans(),
+    st.just("tcp://127.0.0.1:1"),
+    st.sampled_from([(), ("a",), ("a", "b")]),
+).map(encode_node_beat)
 
 
 @st.composite

@@ -84,9 +84,16 @@ def send(driver, preview, at_once, random):
 def reserve(driver, row):
     request = row.wish
     return driver.reserve(
-        request.transaction_id, request.classrooms, request.labs, term=TERM, faculty_id=request.faculty_id,
-        program_id=100 + request.line, program=request.program, fit=request.fit, planned=row.planned,
-    )  # fmt: skip
+        request.transaction_id,
+        request.classrooms,
+        request.labs,
+        term=TERM,
+        faculty_id=request.faculty_id,
+        program_id=100 + request.line,
+        program=request.program,
+        fit=request.fit,
+        planned=row.planned,
+    )
 
 
 def check_import(seed, in_order):

@@ -34,9 +34,16 @@ def send(driver, preview, indexes):
     for row in (preview.rows[index] for index in indexes):
         line, transaction_id, faculty_id, program, classrooms, labs, requirements, *_ = row.wish
         answer = driver.reserve(
-            transaction_id, classrooms, labs, term=TERM, faculty_id=faculty_id, program_id=100 + line, program=program,
-            fit=requirements, planned=row.planned,
-        )  # fmt: skip
+            transaction_id,
+            classrooms,
+            labs,
+            term=TERM,
+            faculty_id=faculty_id,
+            program_id=100 + line,
+            program=program,
+            fit=requirements,
+            planned=row.planned,
+        )
         result = driver.accept(transaction_id, faculty_id) if isinstance(answer, Proposal) else answer
         assert result == row.result._replace(now=None)
 

@@ -19,8 +19,9 @@ from tests.unit.rooms.histories import LABELLED, builds_with_defaults
 LABELS = st.sets(st.sampled_from(["proyector", "accesible", "pizarra"]), max_size=3).map(tuple)
 ROOMS = st.lists(
     st.tuples(st.sampled_from(["classroom", "classroom", "lab"]), st.sampled_from("ABC"), st.integers(0, 4), LABELS),
-    min_size=1, max_size=8,
-)  # fmt: skip
+    min_size=1,
+    max_size=8,
+)
 CATALOGS = ROOMS.map(lambda rooms: Catalog.of(Room(f"R{number}", *room) for number, room in enumerate(rooms)))
 WISHES = st.lists(st.sampled_from(["Accesible", "pizarra", "A", "b"]), max_size=2).map(tuple)
 REQUIREMENTS = builds_with_defaults(Requirements, st.integers(0, 3), LABELS, WISHES)
@@ -102,13 +103,16 @@ def test_joined_room_needs_free_parts_and_is_not_given_together_with_them() -> N
         ((1, 0), Requirements(70, ("accesible",)), "no classroom with accesible has 70 seats; the largest has 60"),
         ((1, 0), Requirements(0, ("taller",)), "no classroom has taller"),
         ((0, 1), Requirements(0, ("taller", "accesible")), "no lab has taller and accesible"),
-        ((1, 0), Requirements(0, (), ("wifi",)), "no room has the label wifi in this term; there are: accesible, "
-         "proyector, taller"),
+        (
+            (1, 0),
+            Requirements(0, (), ("wifi",)),
+            "no room has the label wifi in this term; there are: accesible, proyector, taller",
+        ),
         ((0, 1), Requirements(40), None),
         ((5, 0), Requirements(60), None),
     ],
     ids=str,
-)  # fmt: skip
+)
 def test_unsatisfiable_requirements_are_reported_with_the_nearest_match(
     counts: tuple[int, int], requirements: Requirements, sentence: str | None
 ) -> None:

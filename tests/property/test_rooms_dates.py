@@ -177,8 +177,9 @@ MUTANTS = {
         (f"projections.rooms.{module}", "occupied", _skip_breaks_always)
         for module in ("domain.term_calendar", "state.term", "decisions.scratch_occupancy", "decisions.room_users")
     ],
-    "Sunday ends the week": [(TermCalendar, "week_of", lambda self, day: (day.toordinal() - 1) // 7
-                              - (self.first.toordinal() - 1) // 7 + 1)],
+    "Sunday ends the week": [
+        (TermCalendar, "week_of", lambda self, day: (day.toordinal() - 1) // 7 - (self.first.toordinal() - 1) // 7 + 1)
+    ],
     "a closure replaces the last": [(write_model, "closures_after", _ignore_closure_times)],
     "closures do not block": [(Term, "add_closure", lambda *_: None)],
     "week 1 moves": [(term_dates, "_moved_week_one_reason", lambda *_: None)],
@@ -192,7 +193,7 @@ MUTANTS = {
     ],
     "extra rooms are added": [(requested_changes, "_granted_count", lambda _: 9)],
     "a faculty takes kept rooms": [(requested_changes, "is_operator", lambda _: True)],
-}  # fmt: skip
+}
 
 
 @pytest.mark.prove

@@ -47,12 +47,15 @@ class Case(NamedTuple):
 def random_rooms(rng):
     rooms = [
         Room(
-            f"R{number}", LAB if number > 1 and rng.random() < 0.25 else CLASSROOM, "AB"[number > 1],
-            rng.choice((30, 40)), tuple(label for label in ("pc", "sink") if rng.random() < 0.5),
+            f"R{number}",
+            LAB if number > 1 and rng.random() < 0.25 else CLASSROOM,
+            "AB"[number > 1],
+            rng.choice((30, 40)),
+            tuple(label for label in ("pc", "sink") if rng.random() < 0.5),
             kept_for=(OwningFaculty(2, "Artes"),) if number > 1 and rng.random() < 0.2 else (),
         )
         for number in range(rng.randint(3, 4))
-    ]  # fmt: skip
+    ]
     return [*rooms, Room("R0+1", CLASSROOM, "A", 60, (), ("R0", "R1"))] if rng.random() < 0.3 else rooms
 
 
@@ -63,9 +66,12 @@ def random_section(rng):
         f"{day} {start:02}:00-{start + rng.randint(1, 2):02}:00" for day, start in zip(days, starts, strict=True)
     )
     requirements = Requirements(
-        seats=rng.choice((10, 10, 20, 20, 30, 30, 30, 40, 40, 50)), needs=rng.choice(((), (), (), ("pc",), ("sink",))),
-        wishes=rng.choice(((), (), ("R0",), ("R1",))), hours=hours, weeks=rng.choice((0, 0, 0, 0b001, 0b011, 0b110)),
-    )  # fmt: skip
+        seats=rng.choice((10, 10, 20, 20, 30, 30, 30, 40, 40, 50)),
+        needs=rng.choice(((), (), (), ("pc",), ("sink",))),
+        wishes=rng.choice(((), (), ("R0",), ("R1",))),
+        hours=hours,
+        weeks=rng.choice((0, 0, 0, 0b001, 0b011, 0b110)),
+    )
     return Section(rng.choice((1, 1, 2)), rng.randint(1, 3), requirements, rng.random() < 0.2)
 
 
@@ -109,9 +115,10 @@ def close_for_one_week(case, room, week):
     Like the closure itself, sections that this splits across rooms become fixed for the planner.
     """
     used = [
-        name for name, (section, section_room) in case.existing.items()
+        name
+        for name, (section, section_room) in case.existing.items()
         if room in (section_room, *case.rooms[section_room].parts) and (section.fit.weeks or 0b111) >> week & 1
-    ]  # fmt: skip
+    ]
     changes = tuple(Change(case.existing[name][0].faculty_id, name, case.existing[name][1], None) for name in used)
     at = (Period(weeks=1 << week),)
     closure = CorrectPlacements("week", TERM, "operator:ana", "paint", (room,), (), changes, at, allow_unplaced=True)

@@ -20,8 +20,10 @@ FREE = st.lists(st.booleans(), min_size=40, max_size=40).map(lambda bits: sum(bi
 COUNTS = st.tuples(st.integers(0, 12), st.integers(0, 12)).filter(any)
 CAMPUS = Catalog.of(
     Room(f"{building}-{kind[0]}{n}", kind, building, 1)
-    for building in ("B1", "B2") for kind, count in (("classroom", 4), ("lab", 2)) for n in range(count)
-)  # fmt: skip
+    for building in ("B1", "B2")
+    for kind, count in (("classroom", 4), ("lab", 2))
+    for n in range(count)
+)
 
 
 def positions(catalog: Catalog, rooms: int) -> set[int]:

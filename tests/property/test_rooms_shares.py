@@ -14,10 +14,12 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 CATALOG = Catalog.of(Room(f"C{n}", "classroom", "B1", 1) for n in range(100))
-SMALL_QUOTAS = st.sampled_from([
-    Quotas(**{f"{name}_max": 9})
-    for name in ("open_terms", "terms_ever", "transactions_per_term", "transactions", "holds", "programs")
-])  # fmt: skip
+SMALL_QUOTAS = st.sampled_from(
+    [
+        Quotas(**{f"{name}_max": 9})
+        for name in ("open_terms", "terms_ever", "transactions_per_term", "transactions", "holds", "programs")
+    ]
+)
 HOSTILE, HONEST = 1, 2
 
 FLOODS = st.lists(

@@ -100,10 +100,14 @@ def check_history_resumes_from_a_snapshot(batches: list[Any], cut: int) -> None:
 
 GROUPS, USERS = st.sampled_from("gh"), st.sampled_from("uv")
 REQUESTS = st.one_of(
-    st.builds(CreateGroup, GROUPS), st.builds(DestroyGroup, GROUPS),
-    st.builds(CreateUser, USERS, st.lists(GROUPS, max_size=2).map(tuple)), st.builds(DestroyUser, USERS),
-    st.builds(Join, USERS, GROUPS), st.builds(Leave, USERS, GROUPS), st.builds(BeginEpoch, st.sampled_from("xyz")),
-)  # fmt: skip
+    st.builds(CreateGroup, GROUPS),
+    st.builds(DestroyGroup, GROUPS),
+    st.builds(CreateUser, USERS, st.lists(GROUPS, max_size=2).map(tuple)),
+    st.builds(DestroyUser, USERS),
+    st.builds(Join, USERS, GROUPS),
+    st.builds(Leave, USERS, GROUPS),
+    st.builds(BeginEpoch, st.sampled_from("xyz")),
+)
 
 
 @settings(max_examples=100, deadline=None)

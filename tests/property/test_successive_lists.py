@@ -162,14 +162,23 @@ class Story:
         days = [str(day) for day, _ in sorted(self.meetings(section))] if is_exception else []
         day = self.random.choice(days) if days else ""
         values = {
-            "seats": {"seats": row.seats}, "slot": {"hours": parse_meeting_times([row.hours])}, "cancel": {"cancels": True},
-            "title": {"details": (("title", row.title),)}, "reschedule": {"dates": ((day, 18 * 60, 20 * 60),)},
-        }  # fmt: skip
+            "seats": {"seats": row.seats},
+            "slot": {"hours": parse_meeting_times([row.hours])},
+            "cancel": {"cancels": True},
+            "title": {"details": (("title", row.title),)},
+            "reschedule": {"dates": ((day, 18 * 60, 20 * 60),)},
+        }
         amendments = (Amendment(section.faculty_id, section.transaction_id, **values[field]),)
         command = CorrectPlacements(
-            f"hand-{self.registrar.seq}", TERM, OPERATOR, "by hand", amendments=amendments, since=str(self.today),
-            first=day, last=day,
-        )  # fmt: skip
+            f"hand-{self.registrar.seq}",
+            TERM,
+            OPERATOR,
+            "by hand",
+            amendments=amendments,
+            since=str(self.today),
+            first=day,
+            last=day,
+        )
         if (day or not is_exception) and isinstance(self.registrar.driver.do(command), TermChangeResult):
             self.corrected.setdefault(section.transaction_id, set()).add(field)
             self.done[field] += 1
@@ -185,9 +194,12 @@ class Story:
         registrar, before = self.registrar, self.bookings()
         text = "\n".join(row.line(name) for name, row in self.rows.items())
         options = {
-            "replaces": self.random.choice((None, True)), "releases_missing": self.random.random() < 0.3,
-            "again": True, "since": str(self.today), "keeps_rooms": self.random.random() < 0.7,
-        }  # fmt: skip
+            "replaces": self.random.choice((None, True)),
+            "releases_missing": self.random.random() < 0.3,
+            "again": True,
+            "since": str(self.today),
+            "keeps_rooms": self.random.random() < 0.7,
+        }
         first_seq, preview = registrar.seq, registrar.send(text, HEADER, **options)
         after, report = self.bookings(), registrar.report
         for transaction_id in self.hand_ids & before.keys():

@@ -57,8 +57,13 @@ PROOFS: Final = {
 
 @click.command("all")
 @click.option("--only", "names", multiple=True, type=click.Choice(list(PROOFS)), help="Only these.")
-@click.option("--scale", type=click.FloatRange(0, 1, min_open=True), default=1.0, show_default=True,
-              help="Share of the full length.")  # fmt: skip
+@click.option(
+    "--scale",
+    type=click.FloatRange(0, 1, min_open=True),
+    default=1.0,
+    show_default=True,
+    help="Share of the full length.",
+)
 def prove(names: tuple[str, ...], scale: float) -> None:
     """Run every proof, and print a table of the results.
 

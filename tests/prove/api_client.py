@@ -32,14 +32,19 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
     with api_cluster("--restart") as api:
         subprocess.run(
             [generator, "generate", "--url", f"{api.url}/api/openapi.json", "--meta", "none", "--fail-on-warning"],
-            cwd=api.scratch, check=True, stdout=subprocess.DEVNULL, timeout=WITHIN_S,
-        )  # fmt: skip
+            cwd=api.scratch,
+            check=True,
+            stdout=subprocess.DEVNULL,
+            timeout=WITHIN_S,
+        )
         (rows_file := api.scratch / "rows.json").write_text(json.dumps(rows))
         with rows_file.open() as stdin, (api.scratch / "result.json").open("w+") as stdout:
             client = subprocess.Popen(
-                [generator.with_name("python"), PROGRAM, api.url, api.running.config.term], stdin=stdin, stdout=stdout,
+                [generator.with_name("python"), PROGRAM, api.url, api.running.config.term],
+                stdin=stdin,
+                stdout=stdout,
                 env=os.environ | {"TOKEN": api.token, "PYTHONPATH": str(api.scratch)},
-            )  # fmt: skip
+            )
             try:
                 _kill_primaries(api, count)
                 assert client.wait(WITHIN_S) == 0, "the client failed"
@@ -67,11 +72,14 @@ def _rows(count: int, seed: int) -> list[_Json]:
     times = [f"{days} {hour}:00-{hour + 1}:50" for days in ("Mo We", "Tu Th") for hour in range(8, 18, 2)]
     return [
         {
-            "id": f"CRN{index}", "faculty": 1 + 2 * index // count, "program": f"Course {index // 3}",
-            "group": "ABC"[index % 3], "hours": "Fr 8:00-9:50" if index % 7 == 0 else rng.choice(times),
+            "id": f"CRN{index}",
+            "faculty": 1 + 2 * index // count,
+            "program": f"Course {index // 3}",
+            "group": "ABC"[index % 3],
+            "hours": "Fr 8:00-9:50" if index % 7 == 0 else rng.choice(times),
         }
         for index in range(count)
-    ]  # fmt: skip
+    ]
 
 
 def _kill_primaries(api: ApiCluster, count: int) -> None:

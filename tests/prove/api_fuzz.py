@@ -34,13 +34,34 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
         settings = {"SCHEMATHESIS_HOOKS": str(HOOKS), "KNOWN_VALUES": _known_values(api), "STATUS_FILE": str(statuses)}
         process = subprocess.run(
             [
-                tool, "run", f"{api.url}/api/openapi.json", "--header", f"Authorization: Bearer {api.token}",
-                "--checks", ",".join(CHECKS), "--max-examples", str(count), "--seed", str(seed), "--max-redirects", "0",
-                "--phases", "examples,coverage,fuzzing", "--request-timeout", "40", "--suppress-health-check", "all",
-                "--continue-on-failure", "--no-shrink",
+                tool,
+                "run",
+                f"{api.url}/api/openapi.json",
+                "--header",
+                f"Authorization: Bearer {api.token}",
+                "--checks",
+                ",".join(CHECKS),
+                "--max-examples",
+                str(count),
+                "--seed",
+                str(seed),
+                "--max-redirects",
+                "0",
+                "--phases",
+                "examples,coverage,fuzzing",
+                "--request-timeout",
+                "40",
+                "--suppress-health-check",
+                "all",
+                "--continue-on-failure",
+                "--no-shrink",
             ],
-            cwd=api.scratch, env=os.environ | settings, stdout=sys.stderr, timeout=WITHIN_S, check=False,
-        )  # fmt: skip
+            cwd=api.scratch,
+            env=os.environ | settings,
+            stdout=sys.stderr,
+            timeout=WITHIN_S,
+            check=False,
+        )
         by_route = defaultdict[str, Counter[str]](Counter)
         for route, _, status in (line.rpartition(" ") for line in statuses.read_text().splitlines()):
             by_route[route][status] += 1
@@ -59,11 +80,23 @@ def _known_values(api: ApiCluster) -> str:
     for name in ids:
         options = "--faculty", 1, "--when", "Mo We 8-10", "--transaction-id", name, "-o", "json"
         rooms += json.loads(api.run("request", "Art", 1, 0, *options))["aulas"]
-    return json.dumps({
-        "term": [term], "f": [1], "faculty_id": [1], "faculty": [1, 2], "program": ["Art", "Biology"],
-        "id": [*ids, *(f"new-{number}" for number in range(20))], "transaction_id": ids, "room": rooms, "to": rooms,
-        "building": ["B01"], "reason": ["repairs"], "from": ["2026-10-12"], "until": ["2026-10-23"],
-    })  # fmt: skip
+    return json.dumps(
+        {
+            "term": [term],
+            "f": [1],
+            "faculty_id": [1],
+            "faculty": [1, 2],
+            "program": ["Art", "Biology"],
+            "id": [*ids, *(f"new-{number}" for number in range(20))],
+            "transaction_id": ids,
+            "room": rooms,
+            "to": rooms,
+            "building": ["B01"],
+            "reason": ["repairs"],
+            "from": ["2026-10-12"],
+            "until": ["2026-10-23"],
+        }
+    )
 
 
 if __name__ == "__main__":

@@ -124,8 +124,13 @@ def prove(count: int, oldest: Python, newest: Python) -> RunSeriesSummary:
 
 @click.command()
 @click.option("--count", type=click.IntRange(1), default=1, show_default=True, help="Sessions in each installation.")
-@click.option("--python", "paths", multiple=True, type=click.Path(exists=True, dir_okay=False, path_type=Path),
-              help="Use this interpreter instead of searching PATH and pyenv. May be repeated.")  # fmt: skip
+@click.option(
+    "--python",
+    "paths",
+    multiple=True,
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Use this interpreter instead of searching PATH and pyenv. May be repeated.",
+)
 @output_option(TABLE, JSON)
 def installations(count: int, paths: tuple[Path, ...], output: str) -> None:
     """Install the wheel twice, and run the main commands, pages and downloads. Exit code 4 if anything failed.

@@ -31,9 +31,13 @@ def prove_with_pytest(
     runs, failures = 0, []
     for _ in range(count):
         process = subprocess.run(
-            [sys.executable, "-m", "pytest", *selection, *options], env={**os.environ, **variables},
-            cwd=Path(__file__).parents[2], stdout=subprocess.PIPE, text=True, check=False,
-        )  # fmt: skip
+            [sys.executable, "-m", "pytest", *selection, *options],
+            env={**os.environ, **variables},
+            cwd=Path(__file__).parents[2],
+            stdout=subprocess.PIPE,
+            text=True,
+            check=False,
+        )
         verdicts = [line for line in process.stdout.splitlines() if line.startswith(VERDICTS)]
         failed = [line for line in verdicts if not line.startswith("PASSED ")]
         runs += len(verdicts)

@@ -52,8 +52,11 @@ def test_failure_sets_the_exit_status_without_stopping_other_proofs(prove: Prove
     result = prove(power_cuts=(BAD, INTEGRITY), freeze=(DRILL, INTEGRITY), links=(GOOD, OK), sim=("no disks", REFUSED))
     assert result.exit_code == INTEGRITY
     assert [row.split(" | ")[:3] for row in result.stdout.splitlines()[2:]] == [
-        ["| power_cuts", "3", "1"], ["| freeze", "2", "1"], ["| links", "3", "0"], ["| sim", "0", "–"]
-    ]  # fmt: skip
+        ["| power_cuts", "3", "1"],
+        ["| freeze", "2", "1"],
+        ["| links", "3", "0"],
+        ["| sim", "0", "–"],
+    ]
     assert "lost" in result.stderr and "no disks" in result.stderr
 
 

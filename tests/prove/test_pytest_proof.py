@@ -23,9 +23,14 @@ def test_it(name): assert name == "good", "a long reason " * 10 + "ends here"
     [("test_it", 2, "ends here", "::test_it[a bad one]"), ("absent", 0, "status 5", "absent")],
 )
 def test_failed_proof_reports_its_reason_and_the_command_that_reproduces_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keyword: str, runs: int,
-    reason: str, repeats: str,
-) -> None:  # fmt: skip
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    keyword: str,
+    runs: int,
+    reason: str,
+    repeats: str,
+) -> None:
     monkeypatch.setattr(pytest_proof, "interrupt_on_signals", lambda: None)
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)  # may name options of the plugins that are disabled below
     (tmp_path / "test_sample.py").write_text(TESTS)

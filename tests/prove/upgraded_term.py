@@ -92,9 +92,13 @@ class UpgradedTerm:
         with open_log_readonly(self._config.servers[0].data) as log:
             history = RequestHistory.of(committed_batches(log, 1))
         expected_days = {
-            "amended": PAST + FUTURE, "cancelled": {*PAST, *FUTURE} - {7}, "moved": PAST + FUTURE, "released": PAST,
-            "exam": (3,), "late": FUTURE,
-        }  # fmt: skip
+            "amended": PAST + FUTURE,
+            "cancelled": {*PAST, *FUTURE} - {7},
+            "moved": PAST + FUTURE,
+            "released": PAST,
+            "exam": (3,),
+            "late": FUTURE,
+        }
         for name, days in expected_days.items():
             rooms_by_day = self._meetings(history, name)
             if rooms_by_day.keys() != set(days):
@@ -130,9 +134,17 @@ class UpgradedTerm:
         program_id = program_registry.load(faculty.data).id_of(PROGRAM)
         assert program_id is not None
         return Reserve(
-            transaction_id=name, faculty_id=FACULTY_ID, faculty=faculty.name, program_id=program_id, program=PROGRAM,
-            term=TERM, classrooms=1, labs=0, fit=requirements._replace(group=name), accept=True,
-        )  # fmt: skip
+            transaction_id=name,
+            faculty_id=FACULTY_ID,
+            faculty=faculty.name,
+            program_id=program_id,
+            program=PROGRAM,
+            term=TERM,
+            classrooms=1,
+            labs=0,
+            fit=requirements._replace(group=name),
+            accept=True,
+        )
 
     def _correction(self, **fields: Any) -> PlacementsRequest:
         return PlacementsRequest(str(uuid4()), TERM, "upgrade", since=self._day(0), **fields)

@@ -131,11 +131,18 @@ class UserSession:
         """Run `aulario up`, and yield whether it became ready."""
         ports = "--base-port", str(find_free_base_port(2 * CHAT_PORTS))
         errors = self._directory / f"{name}.stderr"
-        with errors.open("w") as stderr, subprocess.Popen(
-            [self._programs / "aulario", "up", "--dir", name, "-o", "json", *ports, *options],
-            cwd=self._directory, env=self._environ, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr,
-            preexec_fn=partial(die_with_parent, os.getpid()),
-        ) as up:  # fmt: skip
+        with (
+            errors.open("w") as stderr,
+            subprocess.Popen(
+                [self._programs / "aulario", "up", "--dir", name, "-o", "json", *ports, *options],
+                cwd=self._directory,
+                env=self._environ,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=stderr,
+                preexec_fn=partial(die_with_parent, os.getpid()),
+            ) as up,
+        ):
             assert up.stdout is not None
             try:
                 yield bool(up.stdout.readline())
@@ -149,9 +156,14 @@ class UserSession:
         step = f"{program} {shorten(arguments, 100)}"
         try:
             process = subprocess.run(
-                [self._programs / program, *shlex.split(arguments)], cwd=self._directory, env=self._environ,
-                stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WITHIN_S,
-            )  # fmt: skip
+                [self._programs / program, *shlex.split(arguments)],
+                cwd=self._directory,
+                env=self._environ,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=WITHIN_S,
+            )
         except subprocess.TimeoutExpired:
             self._record(step, "timed out")
             return ""

@@ -99,9 +99,14 @@ def summarize(log: LmdbLog) -> dict[str, Any]:
             export_hash.update(json.dumps(line, ensure_ascii=False, sort_keys=True).encode())
     head = log.head()
     return {
-        "seq": head.seq, "epoch": head.epoch, "hash": head.hash.hex(), "commit_seq": log.commit_seq(),
-        "kinds": sorted(kinds), "state": digest(fold.machines["rooms"]), "export": export_hash.hexdigest(),
-    }  # fmt: skip
+        "seq": head.seq,
+        "epoch": head.epoch,
+        "hash": head.hash.hex(),
+        "commit_seq": log.commit_seq(),
+        "kinds": sorted(kinds),
+        "state": digest(fold.machines["rooms"]),
+        "export": export_hash.hexdigest(),
+    }
 
 
 def digest(machine: Machine) -> str:
@@ -137,8 +142,19 @@ def first_release_history() -> Driver:
     driver.begin_epoch(START)
     for number in range(30):
         term, faculty = ("2025-2", "2026-1", "2026-2")[number % 3], number % 3 + 1
-        driver.do(Reserve(f"t{number}", faculty, f"F{faculty}", number % 4, f"P{number % 4}", term,
-                          number % 4, number % 2, number % 2 == 0))  # fmt: skip
+        driver.do(
+            Reserve(
+                f"t{number}",
+                faculty,
+                f"F{faculty}",
+                number % 4,
+                f"P{number % 4}",
+                term,
+                number % 4,
+                number % 2,
+                number % 2 == 0,
+            )
+        )
         if number % 5:
             driver.do(Answer(f"t{number}", faculty, number % 4 != 1))
         if number % 7 == 0:
@@ -219,9 +235,15 @@ def add_term_dates(driver: Driver) -> None:
         driver.do(Reserve(name, 1, "F1", 1, "P1", term, rooms, 0, False, requirements))
         driver.do(Answer(name, 1, True))
     closure = CorrectPlacements(
-        "close", term, "operator:ana", "painting", (first,), changes=(Change(1, "weekly", first, None),),
-        at=(Period(weeks=parse_week_ranges(["7-8"])),), allow_unplaced=True,
-    )  # fmt: skip
+        "close",
+        term,
+        "operator:ana",
+        "painting",
+        (first,),
+        changes=(Change(1, "weekly", first, None),),
+        at=(Period(weeks=parse_week_ranges(["7-8"])),),
+        allow_unplaced=True,
+    )
     driver.do(closure)
     history = RequestHistory.of(driver.batches)
     driver.do(inverse_of(history, history.seq, "undo", "operator:ana", "late"))
@@ -234,8 +256,9 @@ def add_dated_bookings(driver: Driver) -> None:
     """Add bookings by date in two overlapping terms, changes from a date, a release and a dismissed import row."""
     term, other_term, today = "2029-1", "2029-1 short", "2029-01-24"
     for name, first, breaks in (
-        (term, "2029-01-08", (("2029-02-05", "2029-02-09", "Winter break"),)), (other_term, "2029-01-28", ()),
-    ):  # fmt: skip
+        (term, "2029-01-08", (("2029-02-05", "2029-02-09", "Winter break"),)),
+        (other_term, "2029-01-28", ()),
+    ):
         driver.do(OpenTerm(f"open {name}", name, LABELLED.rooms[:2], "operator:ana"))
         driver.do(SetTermDates(f"dates {name}", name, "operator:ana", first, "2029-03-02", breaks))
     monday = Requirements(20, hours=parse_meeting_times(["MO 08:00-10:00"]))

@@ -45,7 +45,12 @@ def test_unused_field_changes_no_digest_and_no_transaction_id():
     source = re.sub(r"(@added_fields\(.*)\]\)", r'\1, ("floor",)])', source)
     source = source.replace("\n    def __str__", "    floor: int = 0\n\n    def __str__", 1)
     process = subprocess.run(
-        [sys.executable, "-c", WITH_NEW_SOURCE], input=source, cwd=Path(__file__).parents[2], stdout=subprocess.PIPE,
-        encoding="utf-8", check=True, timeout=120,
-    )  # fmt: skip
+        [sys.executable, "-c", WITH_NEW_SOURCE],
+        input=source,
+        cwd=Path(__file__).parents[2],
+        stdout=subprocess.PIPE,
+        encoding="utf-8",
+        check=True,
+        timeout=120,
+    )
     assert json.loads(process.stdout) == ["floor", fingerprints()]

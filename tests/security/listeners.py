@@ -17,8 +17,14 @@ from tests.process.running_cluster import RunningCluster, metrics
 from tests.process.wire_client import JSON, MSGPACK, dump, new_id, sol
 
 REQUESTS, HEARTBEATS, BATCHES, BEACONS, REPAIR, WITNESS, PROGRAMS = LISTENER_NAMES = (
-    "requests", "heartbeats", "batches", "beacons", "repair", "witness", "programs",
-)  # fmt: skip
+    "requests",
+    "heartbeats",
+    "batches",
+    "beacons",
+    "repair",
+    "witness",
+    "programs",
+)
 PUBLISHERS: Final = (HEARTBEATS, BATCHES, BEACONS)
 """Listeners that only publish; their clients subscribe."""
 
@@ -77,11 +83,25 @@ def listeners_of(running: RunningCluster) -> Mapping[str, Listener]:
         server_listener(BATCHES, peer),
         server_listener(BEACONS, peer),
         server_listener(REPAIR, peer, pack(Fetch(cluster_id, 1, replaced_member, 0, bytes(32)))),
-        Listener(WITNESS, config.witness.endpoint, "witness", config.witness.http, logs / "witness.log", peer,
-              (pack(Heartbeat(cluster_id, 1, replaced_member)),)),
-        Listener(PROGRAMS, faculty.endpoint, "faculty:1", faculty.http, logs / "faculties.log", "program:1/*",
-              (b"", dump(program_request, JSON))),
-    )  # fmt: skip
+        Listener(
+            WITNESS,
+            config.witness.endpoint,
+            "witness",
+            config.witness.http,
+            logs / "witness.log",
+            peer,
+            (pack(Heartbeat(cluster_id, 1, replaced_member)),),
+        ),
+        Listener(
+            PROGRAMS,
+            faculty.endpoint,
+            "faculty:1",
+            faculty.http,
+            logs / "faculties.log",
+            "program:1/*",
+            (b"", dump(program_request, JSON)),
+        ),
+    )
     return {listener.name: listener for listener in listeners}
 
 

@@ -56,9 +56,13 @@ def final_result(
     """Send a request to the faculty at `endpoint` until it has a final result. Each attempt reloads the keys."""
     while True:
         reply = ask(
-            principals.faculty(faculty_id), endpoint, request, AdaptiveTimeout(max_us=ATTEMPT_LIMIT_US),
-            context=context, security=security_of(config, principals.program(faculty_id)),
-        )  # fmt: skip
+            principals.faculty(faculty_id),
+            endpoint,
+            request,
+            AdaptiveTimeout(max_us=ATTEMPT_LIMIT_US),
+            context=context,
+            security=security_of(config, principals.program(faculty_id)),
+        )
         if isinstance(reply, NoAnswer):
             request = request._replace(transaction_id=reply.transaction_id)
         elif reply.res.status in (UNKNOWN, UNAVAILABLE):

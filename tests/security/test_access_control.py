@@ -249,10 +249,12 @@ def test_cp11_refusal_is_logged_with_address_and_key(
             lambda: listener.refusal_counts()["wrong_role"] > refusals_before, f"{principal} refused at {listener_name}"
         )
         return any(
-            line["level"] == "warning" and line["reason"] == "wrong_role" and line["address"].startswith("127.0.0.1")
+            line["level"] == "warning"
+            and line["reason"] == "wrong_role"
+            and line["address"].startswith("127.0.0.1")
             and line["key"].startswith(f"{principal}#")
             for line in logged_refusals(listener)[count:]
-        )  # fmt: skip
+        )
 
     wait_for(partial(is_refusal_logged, "program:2/*"), "a log entry that names the key")
 
@@ -266,10 +268,14 @@ def messages_never_sent_by_clients(cluster_id: str, member: Member) -> list[Mess
     """Return messages that a genuine server never sends to the repair or witness listener, even in its own name."""
     register = Register(cluster_id, 9, member, (member,), 1)
     return [
-        Frame(cluster_id, 9, 9, b""), Beacon(register, 9, HASH, 9, 9, 9), Batches(cluster_id, 9, 9, 0, HASH, 9, ()),
-        Mismatch(cluster_id, 9, HASH, 9, HASH), RolledBack(cluster_id, 9, member, 9), Granted(cluster_id, 9, member),
+        Frame(cluster_id, 9, 9, b""),
+        Beacon(register, 9, HASH, 9, 9, 9),
+        Batches(cluster_id, 9, 9, 0, HASH, 9, ()),
+        Mismatch(cluster_id, 9, HASH, 9, HASH),
+        RolledBack(cluster_id, 9, member, 9),
+        Granted(cluster_id, 9, member),
         Registered(register, 9),
-    ]  # fmt: skip
+    ]
 
 
 def forged_messages(listener_name: str, cluster_id: str, own_member: Member, impersonated: Member) -> list[Message]:

@@ -45,9 +45,13 @@ class ListenerProcess:
 
     def __init__(self, *, is_busy: bool = False) -> None:
         self.process = subprocess.Popen(
-            [sys.executable, "-c", f"from {__name__} import listen; listen({is_busy})"], stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=os.environ | {"PYTHONPATH": os.getcwd()},
-        )  # fmt: skip
+            [sys.executable, "-c", f"from {__name__} import listen; listen({is_busy})"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            env=os.environ | {"PYTHONPATH": os.getcwd()},
+        )
         self.endpoint = self.read_line()
 
     def __enter__(self) -> Self:

@@ -109,10 +109,13 @@ def test_secret_keys_do_not_appear_in_http_responses_or_command_output(
     results = [
         aulario(*command, "--dir", exercised_cluster.directory, "-o", output)
         for command, output in (
-            (("config", "show"), "toml"), (("config", "show"), "json"), (("keys", "list"), "json"),
-            (("keys", "list"), "csv"), (("status",), "json"),
+            (("config", "show"), "toml"),
+            (("config", "show"), "json"),
+            (("keys", "list"), "json"),
+            (("keys", "list"), "csv"),
+            (("status",), "json"),
         )
-    ]  # fmt: skip
+    ]
     for result in results:
         assert result.returncode == 0, result.stderr
         assert not contains_secret((result.stdout + result.stderr).encode(), secrets)

@@ -239,10 +239,16 @@ class EngineCluster(FaultyCluster):
         """Inject one random fault and return its kind."""
         name = rng.choice((*NAMES, *self.serving_primaries()))
         injectors = {
-            "crash": self._crash_for_a_while, "wipe": self._wipe, "pause": self._pause, "cut": self._cut,
-            "isolate": self._isolate, "readers": self._isolate_with_readers, "engine stands": self._hold_engine,
-            "stall": self._stall, "clock": self._jump,
-        }  # fmt: skip
+            "crash": self._crash_for_a_while,
+            "wipe": self._wipe,
+            "pause": self._pause,
+            "cut": self._cut,
+            "isolate": self._isolate,
+            "readers": self._isolate_with_readers,
+            "engine stands": self._hold_engine,
+            "stall": self._stall,
+            "clock": self._jump,
+        }
         kind = rng.choice(list(injectors))
         injectors[kind](name, rng)
         return kind

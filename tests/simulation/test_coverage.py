@@ -88,10 +88,16 @@ def test_restarted_backup_reuses_its_stored_promise() -> None:
     script = "\n".join(
         f"> {command}"
         for command in (
-            "run 1000", "crash a", "hold CompareAndSwap b -> w", "run 700", "crash b", "drop CompareAndSwap",
-            "restart b", "run 1500",
+            "run 1000",
+            "crash a",
+            "hold CompareAndSwap b -> w",
+            "run 700",
+            "crash b",
+            "drop CompareAndSwap",
+            "restart b",
+            "run 1500",
         )
-    )  # fmt: skip
+    )
     transitions = [
         (Role(before), reason) for before, _, reason in TRANSITION.findall(play(script)) if before == "following"
     ]

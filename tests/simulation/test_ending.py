@@ -32,9 +32,13 @@ def workers_of(pid: int) -> list[int] | None:
 def test_no_worker_outlives_the_sim_command(number: signal.Signals, code: int) -> None:
     command = [sys.executable, "-m", "ops.cli", "sim", "--seeds", "100000", "--load", "rooms", "--jobs", str(JOBS)]
     with subprocess.Popen(
-        command, cwd=REPOSITORY, env=environ(), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        command,
+        cwd=REPOSITORY,
+        env=environ(),
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
         preexec_fn=partial(die_with_parent, os.getpid()),
-    ) as process:  # fmt: skip
+    ) as process:
         wait_for(lambda: workers_of(process.pid), "all of its workers")
         process.send_signal(number)
         stdout, _ = process.communicate(timeout=WITHIN_S)  # returns once every worker has closed stdout

@@ -153,8 +153,11 @@ def test_parallel_results_match_with_every_multiprocessing_start_method(
     script = f"import multiprocessing; multiprocessing.set_start_method({method!r}); from ops.cli import cli; cli()"
     process = subprocess.run(
         [sys.executable, "-c", script, "sim", "--jobs", "2", *MULTI_TASK_OPTIONS],
-        cwd=REPOSITORY, capture_output=True, text=True, check=False,
-    )  # fmt: skip
+        cwd=REPOSITORY,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert (process.returncode, process.stderr) == (0, "")
     parallel_report = json.loads(process.stdout)
     assert (parallel_report["runs"], parallel_report["failures"]) == (SEEDS_PER_TASK + 5, [])

@@ -23,30 +23,54 @@ IGNORABLE = [
 """Default_Ignorable_Code_Point, all of it, as Unicode 14 to 16 have it in DerivedCoreProperties.txt."""
 
 
-@pytest.mark.parametrize("text", [
-    "2025-2", "Ingeniería de Sistemas", "Oto\u00f1o", "数学", "한국어", "नमस्ते", "ไทย", "x" * 200, "a  b", "é\u0323",
-    "\u2615", "\U0001f3eb", "\u2801",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "text",
+    [
+        "2025-2",
+        "Ingeniería de Sistemas",
+        "Oto\u00f1o",
+        "数学",
+        "한국어",
+        "नमस्ते",
+        "ไทย",
+        "x" * 200,
+        "a  b",
+        "é\u0323",
+        "\u2615",
+        "\U0001f3eb",
+        "\u2801",
+    ],
+)
 def test_printable_text_in_any_script_is_a_valid_name(text: str) -> None:
     text = normalize_nfc(text)
     assert is_name(text) and find_name_error(text) is None
 
 
-@pytest.mark.parametrize(("text", "fault"), [
-    ("", RULE), (" ", RULE), (" a", RULE), ("a ", RULE), ("x" * 201, RULE),
-    ("a\nb", f"{RULE} (U+000A is not printable)"),
-    ("a\u00a0b", f"{RULE} (U+00A0 NO-BREAK SPACE is not printable)"),
-    ("a\u202eb", f"{RULE} (U+202E RIGHT-TO-LEFT OVERRIDE is not printable)"),
-    ("\ud800", f"{RULE} (U+D800 is not printable)"),
-    ("\u3164", f"{RULE} (U+3164 HANGUL FILLER is not printable)"),
-    ("\u2800", f"{RULE} (U+2800 BRAILLE PATTERN BLANK is not printable)"),
-    ("a\U000e0100", f"{RULE} (U+E0100 VARIATION SELECTOR-17 is not printable)"),
-    ("\U0001d159", f"{RULE} (U+1D159 MUSICAL SYMBOL NULL NOTEHEAD is not printable)"),
-    ("\u0301a", f"{RULE} (U+0301 COMBINING ACUTE ACCENT needs a letter before it)"),
-    ("Biologi\u0301a", COMPOSED), ("Oton\u0303o", COMPOSED), ("\u212a", COMPOSED), ("가", COMPOSED),
-    ("\u2615\ufe0f", f"{RULE} (U+FE0F VARIATION SELECTOR-16 is not printable)"),
-    ("\U0001f9d1\u200d\U0001f3eb", f"{RULE} (U+200D ZERO WIDTH JOINER is not printable)"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [
+        ("", RULE),
+        (" ", RULE),
+        (" a", RULE),
+        ("a ", RULE),
+        ("x" * 201, RULE),
+        ("a\nb", f"{RULE} (U+000A is not printable)"),
+        ("a\u00a0b", f"{RULE} (U+00A0 NO-BREAK SPACE is not printable)"),
+        ("a\u202eb", f"{RULE} (U+202E RIGHT-TO-LEFT OVERRIDE is not printable)"),
+        ("\ud800", f"{RULE} (U+D800 is not printable)"),
+        ("\u3164", f"{RULE} (U+3164 HANGUL FILLER is not printable)"),
+        ("\u2800", f"{RULE} (U+2800 BRAILLE PATTERN BLANK is not printable)"),
+        ("a\U000e0100", f"{RULE} (U+E0100 VARIATION SELECTOR-17 is not printable)"),
+        ("\U0001d159", f"{RULE} (U+1D159 MUSICAL SYMBOL NULL NOTEHEAD is not printable)"),
+        ("\u0301a", f"{RULE} (U+0301 COMBINING ACUTE ACCENT needs a letter before it)"),
+        ("Biologi\u0301a", COMPOSED),
+        ("Oton\u0303o", COMPOSED),
+        ("\u212a", COMPOSED),
+        ("가", COMPOSED),
+        ("\u2615\ufe0f", f"{RULE} (U+FE0F VARIATION SELECTOR-16 is not printable)"),
+        ("\U0001f9d1\u200d\U0001f3eb", f"{RULE} (U+200D ZERO WIDTH JOINER is not printable)"),
+    ],
+)
 def test_invalid_name_is_refused_with_a_specific_message(text: str, fault: str) -> None:
     text = normalize("NFD", text) if text == "가" else text
     assert not is_name(text)

@@ -104,10 +104,20 @@ def start_nginx(directory: Path, servers: str, user: str | None) -> subprocess.P
     """Start nginx in a process group of its own, with its files in `directory`, and wait until it listens."""
     (directory / "nginx.conf").write_text(CONFIGURATION % servers)
     process = subprocess.Popen(
-        [_find_program("nginx"), "-p", directory, "-e", "nginx.log", "-c", "nginx.conf",
-         "-g", f"user {user};" if user else ""],
-        preexec_fn=partial(die_with_parent, os.getpid()), process_group=0,
-    )  # fmt: skip
+        [
+            _find_program("nginx"),
+            "-p",
+            directory,
+            "-e",
+            "nginx.log",
+            "-c",
+            "nginx.conf",
+            "-g",
+            f"user {user};" if user else "",
+        ],
+        preexec_fn=partial(die_with_parent, os.getpid()),
+        process_group=0,
+    )
     wait_for(lambda: (directory / "nginx.pid").exists() or process.poll(), "an nginx that listens")
     assert process.poll() is None, (directory / "nginx.log").read_text()
     return process

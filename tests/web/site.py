@@ -130,15 +130,25 @@ class Visitor:
         self._contexts: list[BrowserContext] = []
 
     def __call__(
-        self, path: str, *, language: str = "es", theme: str = "light", width: int = 1280, signed_in: bool = True,
+        self,
+        path: str,
+        *,
+        language: str = "es",
+        theme: str = "light",
+        width: int = 1280,
+        signed_in: bool = True,
         **options: Any,
-    ) -> Page:  # fmt: skip
+    ) -> Page:
         """Load a page. Extra options are passed to the browser context."""
         context = new_context(
-            self._browser, base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,
+            self._browser,
+            base_url=self._site.url,
+            locale=LANGUAGES[language],
+            color_scheme=theme,
             viewport={"width": width, "height": WIDTHS[width]},
-            storage_state=self._site.signed_in if signed_in else None, **options,
-        )  # fmt: skip
+            storage_state=self._site.signed_in if signed_in else None,
+            **options,
+        )
         self._contexts.append(context)
         page = context.new_page()
         self._watch_console(page)

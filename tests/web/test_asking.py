@@ -108,14 +108,17 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     assert confirmed_count(site, "Geología") == 1
 
 
-@pytest.mark.parametrize(("label", "typed", "error"), [
-    ("Programa", "\u200b", "200 caracteres"),
-    ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
-    ("Salones", "=1+1", "número de 0 a 1000"),
-    ("Salones", "-1", "número de 0 a 1000"),
-    ("Laboratorios", "muchos", "número de 0 a 1000"),
-    ("Laboratorios", "9" * 400, "número de 0 a 1000"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("label", "typed", "error"),
+    [
+        ("Programa", "\u200b", "200 caracteres"),
+        ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
+        ("Salones", "=1+1", "número de 0 a 1000"),
+        ("Salones", "-1", "número de 0 a 1000"),
+        ("Laboratorios", "muchos", "número de 0 a 1000"),
+        ("Laboratorios", "9" * 400, "número de 0 a 1000"),
+    ],
+)
 def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, label, typed, error):
     page = browse("/pedir")
     values = {"Programa": "Química", "Salones": "3", "Laboratorios": "1", label: typed}

@@ -244,10 +244,13 @@ def test_configured_users_get_their_principals_and_other_users_get_none(director
     assert people.user_for_proxy_name("eva@example.edu").speaks_as == ()
 
 
-@pytest.mark.parametrize(("web", "message"), [
-    ('socket = "127.0.0.1:80"', "web.socket: must be the path of a Unix socket"),
-    ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is not a principal"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("web", "message"),
+    [
+        ('socket = "127.0.0.1:80"', "web.socket: must be the path of a Unix socket"),
+        ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is not a principal"),
+    ],
+)
 def test_invalid_web_settings_are_refused_at_startup(tmp_path: Path, web: str, message: str) -> None:
     (tmp_path / "aulario.toml").write_text(f"base_port = {find_free_base_port()}\n[web]\n{web}\n")
     refused = aulario("web", "--dir", tmp_path)

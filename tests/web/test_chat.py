@@ -241,8 +241,10 @@ def test_typed_messages_keep_their_order_and_drafts_stay_in_their_group(site: Si
         ana.locator("#text").press("Enter")
     expect(ana.locator("#messages .said").filter(has_text="tres")).to_be_visible()
     assert [text for text in ana.locator("#messages .said").all_inner_texts() if text in ("uno", "dos", "tres")] == [
-        "uno", "dos", "tres",
-    ]  # fmt: skip
+        "uno",
+        "dos",
+        "tres",
+    ]
     ana.locator("#text").fill("x" * 2_001)
     ana.locator("#text").press("Enter")
     expect(ana.locator("#problem")).to_contain_text("tiene 2001 caracteres")

@@ -29,10 +29,14 @@ class University:
 
     def __init__(self, directory: Path) -> None:
         rows = [
-            {"id": f"B{1 + number % BUILDINGS:02d}-C{1 + number // BUILDINGS:03d}", "kind": "classroom",
-             "building": f"B{1 + number % BUILDINGS:02d}", "seats": "40"}
+            {
+                "id": f"B{1 + number % BUILDINGS:02d}-C{1 + number // BUILDINGS:03d}",
+                "kind": "classroom",
+                "building": f"B{1 + number % BUILDINGS:02d}",
+                "seats": "40",
+            }
             for number in range(ROOMS_MAX)
-        ]  # fmt: skip
+        ]
         self._driver = Driver(RoomsMachine(parse_rooms(sorted(rows, key=lambda row: row["id"]))))
         self._driver.begin_epoch()
         self._term = config_in_force(directory).term

@@ -58,10 +58,15 @@ class PublicSite:
         headers = {"host": "localhost", "accept-language": "en", "sec-fetch-site": "same-origin"} | headers
         headers["content-type"] = "application/x-www-form-urlencoded"
         scope = {
-            "type": "http", "method": method, "scheme": "http", "path": unquote(path), "raw_path": path.encode(),
-            "query_string": quote(query, safe="=&%+:").encode(), "server": ("localhost", 80),
+            "type": "http",
+            "method": method,
+            "scheme": "http",
+            "path": unquote(path),
+            "raw_path": path.encode(),
+            "query_string": quote(query, safe="=&%+:").encode(),
+            "server": ("localhost", 80),
             "headers": [(name.encode(), value.encode()) for name, value in headers.items()],
-        }  # fmt: skip
+        }
         incoming, messages = asyncio.Queue(), []
         incoming.put_nowait({"type": "http.request", "body": body.encode()})
 
@@ -81,9 +86,16 @@ def campus_with(secret, seats):
         details = (("contact", secret), ("instructor", f"Dr {secret}"), ("title", fields.pop("title")))
         requirements = Requirements(**{"hours": MONDAY, "seats": seats, "details": details} | fields)
         campus.reserve(
-            f"{secret}-{name}", rooms, 0, term=TERM, faculty=f"School of {secret}", program=program,
-            program_id=len(campus.batches), fit=requirements, accept=accept,
-        )  # fmt: skip
+            f"{secret}-{name}",
+            rooms,
+            0,
+            term=TERM,
+            faculty=f"School of {secret}",
+            program=program,
+            program_id=len(campus.batches),
+            fit=requirements,
+            accept=accept,
+        )
         return 1, f"{secret}-{name}"
 
     def correct(**fields):
@@ -200,9 +212,13 @@ def test_no_timetable_route_answers_unless_the_setting_is_on(site, tmp_path):
 
 def test_odd_addresses_get_a_public_error_page_or_the_sign_in(site):
     for url, status in (
-        ("/horario/../aulas", 404), ("/horario/%2e%2e/registro", 404), ("/horario/semana.xlsx", 404),
-        ("/horario/static/../../hoy", 404), ("/horario?fecha=2027-02-30", 400), ("/horario?periodo=none", 404),
-    ):  # fmt: skip
+        ("/horario/../aulas", 404),
+        ("/horario/%2e%2e/registro", 404),
+        ("/horario/semana.xlsx", 404),
+        ("/horario/static/../../hoy", 404),
+        ("/horario?fecha=2027-02-30", 400),
+        ("/horario?periodo=none", 404),
+    ):
         reply = site.send(url)
         assert (reply.status, "Back to the timetable" in reply.text) == (status, True), url
     assert site.send("/aulas", host="localhost:80/horario?").status in (303, 400)

@@ -92,11 +92,14 @@ def words(text: str) -> set[str]:
     return set(re.findall(r"[^\W\d_]{3,}", FIELDS.sub("", text).lower()))
 
 
-@pytest.mark.parametrize(("name", "path", "language"), [
-    pytest.param(name, path, language, marks=() if name in quick else pytest.mark.prove)
-    for name, path in {**SCREENS, **SIGNED_OUT}.items()
-    for language, quick in QUICK.items()
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "path", "language"),
+    [
+        pytest.param(name, path, language, marks=() if name in quick else pytest.mark.prove)
+        for name, path in {**SCREENS, **SIGNED_OUT}.items()
+        for language, quick in QUICK.items()
+    ],
+)
 def test_screen_is_accessible_fits_its_window_and_is_translated(
     site: Site, visit: Visitor, numbers: Mapping[str, int], name: str, path: str, language: str
 ) -> None:
@@ -105,10 +108,12 @@ def test_screen_is_accessible_fits_its_window_and_is_translated(
         expect(page.locator("#live")).to_have_class("state live")
     visit.check_look(page, name)
 
-    page_words = words(page.evaluate("""() => {
+    page_words = words(
+        page.evaluate("""() => {
         for (const one of document.querySelectorAll(".code, [lang]:not(html)")) one.remove();
         return document.body.innerText;
-    }"""))  # fmt: skip
+    }""")
+    )
     own_words, foreign_words = (
         words(" ".join(texts(code).values())) for code in (language, "en" if language == "es" else "es")
     )

@@ -280,40 +280,47 @@ def _commit_and_answer_stale(self: DataNode, seq: int) -> None:
 
 MUTANTS: dict[str, Mutant] = {
     "self-promotion": Mutant(
-        "R5", "a backup promotes itself without asking the witness",
-        ((Replica, "_try_promotion", _promote_without_witness),)
+        "R5",
+        "a backup promotes itself without asking the witness",
+        ((Replica, "_try_promotion", _promote_without_witness),),
     ),
     "going alone without the witness": Mutant(
-        "R3", "a primary drops a backup without asking the witness",
-        ((PrimaryRole, "_request_in_sync_change", _drop_backup_without_witness),)
+        "R3",
+        "a primary drops a backup without asking the witness",
+        ((PrimaryRole, "_request_in_sync_change", _drop_backup_without_witness),),
     ),
     "reply before replication": Mutant(
-        "R1", "replies are sent once only the primary has flushed",
-        ((PrimaryRole, "_advance_commit_point", _answer_when_durable),)
+        "R1",
+        "replies are sent once only the primary has flushed",
+        ((PrimaryRole, "_advance_commit_point", _answer_when_durable),),
     ),
     "commit before the own fsync": Mutant(
         "R1", "the backup's acknowledgement alone commits", ((primary, "commit_point", _commit_point_of_peers),)
     ),
     "joining early": Mutant(
-        "R4", "a backup joins the in-sync set before it has caught up",
+        "R4",
+        "a backup joins the in-sync set before it has caught up",
         ((PrimaryRole, "_start_join_if_ready", _start_join_at_once), (PrimaryRole, "_is_caught_up", _always_caught_up)),
     ),
     "pending not required": Mutant(
-        "R4", "commits do not wait for a pending backup",
+        "R4",
+        "commits do not wait for a pending backup",
         (
             (PrimaryRole, "required_members", property(_required_without_pending)),
             (PrimaryRole, "_request_in_sync_change", _request_change_with_pending),
         ),
     ),
     "pending given up without asking": Mutant(
-        "R4", "a primary stops waiting for a pending backup that may already be in sync",
+        "R4",
+        "a primary stops waiting for a pending backup that may already be in sync",
         ((PrimaryRole, "_request_in_sync_change", _drop_late_pending),),
     ),
     "compare-and-swap without compare": Mutant(
         "R5", "the witness accepts every swap", ((Witness, "_compare_and_swap", _swap_without_compare),)
     ),
     "promotion from outside in_sync": Mutant(
-        "R5", "a backup that is not in sync may take over",
+        "R5",
+        "a backup that is not in sync may take over",
         (
             (Replica, "_try_promotion", _promote_while_out_of_sync),
             (Witness, "_on_prevote", _prevote_for_anyone),
@@ -321,7 +328,8 @@ MUTANTS: dict[str, Mutant] = {
         ),
     ),
     "late promise": Mutant(
-        "R5", "a backup claims the next epoch while it still acknowledges this one",
+        "R5",
+        "a backup claims the next epoch while it still acknowledges this one",
         ((Replica, "_on_granted", _claim_before_promise),),
     ),
     "promise not stored": Mutant(
@@ -331,53 +339,63 @@ MUTANTS: dict[str, Mutant] = {
         "R6", "a restarted primary continues its old epoch", ((Replica, "_try_promotion", _resume_old_epoch),)
     ),
     "swap of an earlier life": Mutant(
-        "R6", "a restarted node mistakes a swap from its previous run for its own",
-        ((DataNode, "__init__", _init_without_run_id),)
+        "R6",
+        "a restarted node mistakes a swap from its previous run for its own",
+        ((DataNode, "__init__", _init_without_run_id),),
     ),
     "stale pending reply": Mutant(
-        "R6b", "requests waiting at a primary are answered after another node has led",
+        "R6b",
+        "requests waiting at a primary are answered after another node has led",
         ((Replica, "_on_register", _keep_answers_when_deposed), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
         "R1", "a reply reports a copy that was never acknowledged", ((primary, "count_copies", _always_two_copies),)
     ),
     "early duplicate answer": Mutant(
-        "R1", "a retry is answered before the original request has committed",
+        "R1",
+        "a retry is answered before the original request has committed",
         ((PrimaryRole, "submit", _answer_reads_at_once),),
     ),
     "read without a lease": Mutant(
         "R7", "an isolated primary still serves reads", ((PrimaryRole, "may_read", _read_without_lease),)
     ),
     "late acknowledgement of a replaced disk": Mutant(
-        "R1", "an acknowledgement from a replaced disk counts as a copy",
+        "R1",
+        "an acknowledgement from a replaced disk counts as a copy",
         (
             (PrimaryRole, "_progress_of", _keep_replaced_peer),
             (PrimaryRole, "_required_with_all_disks", _required_without_other_disks),
         ),
     ),
     "hint believed": Mutant(
-        "R15", "a node adopts a newer epoch announced by a peer without asking the witness",
+        "R15",
+        "a node adopts a newer epoch announced by a peer without asking the witness",
         ((Replica, "_on_epoch_hint", _trust_hint),),
     ),
     "unconfirmed beacon believed": Mutant(
-        "R15", "a node follows any peer that claims a newer epoch, even if the witness disagrees",
+        "R15",
+        "a node follows any peer that claims a newer epoch, even if the witness disagrees",
         ((Replica, "_trusts_unconfirmed_epoch", _trust_any_sender),),
     ),
     "swap that waited": Mutant(
-        "R16", "the witness accepts an old swap from a node that may no longer exist",
+        "R16",
+        "the witness accepts an old swap from a node that may no longer exist",
         ((Witness, "_compare_and_swap", _swap_at_any_age),),
     ),
     "counted in without a note": Mutant(
-        "R10", "a primary asks the witness to add a member before the proposal is durable",
+        "R10",
+        "a primary asks the witness to add a member before the proposal is durable",
         ((DataNode, "persist_proposal", lambda _node, _in_sync, _now_us: 0),),
     ),
     "register not stored": Mutant(
-        "R10", "a primary commits before the register that allows it is on its own disk",
+        "R10",
+        "a primary commits before the register that allows it is on its own disk",
         ((DataNode, "register_is_durable", True),),
     ),
     "no start barrier": Mutant(
-        "R5", "reads are answered before the epoch's first batch has committed",
+        "R5",
+        "reads are answered before the epoch's first batch has committed",
         ((PrimaryRole, "__init__", _serve_before_first_commit), (PrimaryRole, "submit", _read_before_opening)),
     ),
-}  # fmt: skip
+}
 """The core protocol mutants, by name."""

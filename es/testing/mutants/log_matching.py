@@ -92,45 +92,53 @@ def _apply_all_but_last_event(self: Fold, batch: Batch) -> None:
 
 CHAIN_MUTANTS: dict[str, Mutant] = {
     "acknowledgement before fsync": Mutant(
-        "R2", "a backup acknowledges batches before they are durable",
+        "R2",
+        "a backup acknowledges batches before they are durable",
         (
             (BackupRole, "_append_batches", _acknowledge_early),
             (BackupRole, "_acknowledgeable_position", _position_ignoring_durability),
         ),
     ),
     "no epoch fence": Mutant(
-        "R2", "frames and beacons from an older epoch are accepted",
+        "R2",
+        "frames and beacons from an older epoch are accepted",
         ((Replica, "_backup_role_for", _follow_any_epoch), (Replica, "_on_beacon", _accept_any_beacon)),
     ),
     "hash not checked": Mutant(
-        "R2", "chains are compared by sequence number alone",
+        "R2",
+        "chains are compared by sequence number alone",
         ((BackupRole, "on_beacon", _match_by_seq_only), (PrimaryRole, "_record_ack", _count_ack_by_seq_only)),
     ),
     "forgetful disk mended": Mutant(
-        "R2", "a backup that lost acknowledged batches is silently repaired and stays in sync",
+        "R2",
+        "a backup that lost acknowledged batches is silently repaired and stays in sync",
         ((PrimaryRole, "on_fetch", _repair_silently),),
     ),
     "acknowledgement of any epoch": Mutant(
-        "R1", "acknowledgements are matched by sequence number alone, regardless of their epoch",
+        "R1",
+        "acknowledgements are matched by sequence number alone, regardless of their epoch",
         (
             (Replica, "_primary_role_for", _count_acks_of_any_epoch),
             (PrimaryRole, "_record_ack", _count_ack_by_seq_only),
         ),
     ),
     "late repair answer": Mutant(
-        "R8", "a reply to an earlier fetch is accepted for the current one",
+        "R8",
+        "a reply to an earlier fetch is accepted for the current one",
         ((BackupRole, "on_mismatch", _take_late_mismatch),),
     ),
     "cut batch read from the log": Mutant(
-        "R8", "truncated batches remain visible until the truncation is durable",
+        "R8",
+        "truncated batches remain visible until the truncation is durable",
         ((BatchChain, "_batch_ending_at", _find_batch_ignoring_truncation),),
     ),
     "write counted beyond a cut": Mutant(
-        "R8", "a write issued before a truncation marks positions after it as durable",
+        "R8",
+        "a write issued before a truncation marks positions after it as durable",
         ((DataNode, "truncate_after", _truncate_chain_only),),
     ),
     "partial batch applied": Mutant(
         "R2", "the last event of a batch is not applied", ((Fold, "apply", _apply_all_but_last_event),)
     ),
-}  # fmt: skip
+}
 """The log-chain mutants, by name."""

@@ -42,16 +42,19 @@ def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # n
 
 LEAVING_MUTANTS: dict[str, Mutant] = {
     "reads after handing over": Mutant(
-        "R11", "a primary still serves reads after a handover",
+        "R11",
+        "a primary still serves reads after a handover",
         ((Replica, "_step_down", _hand_over_still_reading),),
     ),
     "leaving of an older epoch": Mutant(
-        "R11", "a Leaving message from an earlier epoch is accepted in the current one",
+        "R11",
+        "a Leaving message from an earlier epoch is accepted in the current one",
         ((Replica, "_on_leaving", _accept_any_leaving), (Witness, "step", _accept_leaving_of_any_epoch)),
     ),
     "heir not asked again": Mutant(
-        "R11", "the successor is chosen by acknowledgements of writes that its disk has since lost",
+        "R11",
+        "the successor is chosen by acknowledgements of writes that its disk has since lost",
         ((PrimaryRole, "_seek_successor", _successor_from_old_acks),),
     ),
-}  # fmt: skip
+}
 """The shutdown and handover mutants, by name."""

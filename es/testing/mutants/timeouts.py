@@ -115,11 +115,13 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
         "R5", "a backup skips the grace period after it starts", ((Replica, "__init__", _start_without_grace),)
     ),
     "grant after the primary spoke": Mutant(
-        "R5", "a grant is used although the primary has been heard since the prevote",
+        "R5",
+        "a grant is used although the primary has been heard since the prevote",
         ((Replica, "_on_granted", _take_late_grant),),
     ),
     "silence by the primary's clock": Mutant(
-        "R5", "a backup measures silence from the sender's timestamp in the beacon",
+        "R5",
+        "a backup measures silence from the sender's timestamp in the beacon",
         ((BackupRole, "on_beacon", _use_sender_clock),),
     ),
     "witness grants without silence": Mutant(
@@ -129,18 +131,21 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
         "R5", "the witness skips the grace period after it starts", ((Witness, "_is_alive", _alive_only_if_heard),)
     ),
     "lease from the arrival": Mutant(
-        "R7", "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
+        "R7",
+        "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
         ((PrimaryRole, "on_beacon_ack", _lease_from_arrival),),
     ),
     "read without the lease of pending": Mutant(
         "R7", "reads ignore the lease of a pending backup", ((PrimaryRole, "may_read", _read_without_pending),)
     ),
     "clock read once a turn": Mutant(
-        "R7", "input drained after a freeze is processed with the clock reading from before it",
+        "R7",
+        "input drained after a freeze is processed with the clock reading from before it",
         ((FrozenLoopIteration, "uses_stale_clock", _always_use_stale_clock),),
     ),
     "speaks while stalled": Mutant(
-        "R9", "a primary whose disk hangs keeps sending beacons and heartbeats",
+        "R9",
+        "a primary whose disk hangs keeps sending beacons and heartbeats",
         (
             (PrimaryRole, "_emit_beacon", _emit_beacon_while_stalled),
             (Replica, "may_send_heartbeats", _send_unless_halted),
@@ -150,12 +155,14 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
         "R9", "slow writes are never detected", ((DataNode, "is_disk_stalled", _never_stalled),)
     ),
     "outage never extended": Mutant(
-        "R13", "outages are never logged, so holds expire during them",
+        "R13",
+        "outages are never logged, so holds expire during them",
         ((PrimaryRole, "_schedule_extension", _skip_extension),),
     ),
     "time of a deposed primary": Mutant(
-        "R13", "an outage is measured from a deposed primary's log time instead of its successor's",
+        "R13",
+        "an outage is measured from a deposed primary's log time instead of its successor's",
         ((DataNode, "adopt", _adopt_and_keep_time), (DataNode, "truncate_after", _truncate_and_keep_time)),
     ),
-}  # fmt: skip
+}
 """The timing mutants, by name."""

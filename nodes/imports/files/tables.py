@@ -247,14 +247,16 @@ def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
     table_rows = []
     for line, cells, is_hidden, merged_columns in rows:
         tagged = [(column, cell) for column, cell in enumerate(cells) if not isinstance(cell, str)]
-        table_rows.append(Row(
-            line,
-            [_unescape(cell) if isinstance(cell, str) else cell[0] for cell in cells],
-            {column: cell[1] for column, cell in tagged if cell[1] != NUMBER},
-            displayed={column: cell[2] for column, cell in tagged if cell[1] == NUMBER},
-            is_hidden=is_hidden,
-            merged=merged_columns,
-        ))  # fmt: skip
+        table_rows.append(
+            Row(
+                line,
+                [_unescape(cell) if isinstance(cell, str) else cell[0] for cell in cells],
+                {column: cell[1] for column, cell in tagged if cell[1] != NUMBER},
+                displayed={column: cell[2] for column, cell in tagged if cell[1] == NUMBER},
+                is_hidden=is_hidden,
+                merged=merged_columns,
+            )
+        )
     return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
 
 

@@ -154,8 +154,9 @@ def _with_widths(xml: str, cells: SheetCells) -> str:
             widths[column + 1] = max(widths.get(column + 1, 0), min(len(text) + 2, _WIDTH_MAX))
     added_xml = "".join(
         f'<{prefix}col min="{number}" max="{number}" width="{width}" customWidth="1"/>'
-        for number, width in sorted(widths.items()) if number > defined
-    )  # fmt: skip
+        for number, width in sorted(widths.items())
+        if number > defined
+    )
     if added_xml and not data[1]:
         added_xml = f"<{prefix}cols>{added_xml}</{prefix}cols>"
     return xml[: data.start()] + added_xml + xml[data.start() :]

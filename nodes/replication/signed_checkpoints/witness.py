@@ -30,9 +30,13 @@ class WitnessCheckpoints:
         self._server_names = frozenset(server.name for server in config.servers)
         self._cluster_id = config.cluster_id
         self.keeper = PeerCheckpointStore(
-            config.witness.data, config.cluster_id, self._server_names, self._keys, self._writer.replace_newest,
+            config.witness.data,
+            config.cluster_id,
+            self._server_names,
+            self._keys,
+            self._writer.replace_newest,
             lambda checkpoint: checkpoint.epoch <= epoch(),
-        )  # fmt: skip
+        )
         self._routes: dict[str, bytes] = {}
         self._keys_refreshed_us = 0
 

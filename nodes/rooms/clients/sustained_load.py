@@ -351,9 +351,16 @@ class _DirectClient:
     def _start_transactions(self, now: ClockReading) -> None:
         while len(self._transactions) < self._in_flight_max:
             reserve = Reserve(
-                str(uuid4()), self._faculty_id, "Load", 1, "Load", self._load.terms.next_name(), CLASSROOMS, LABS,
+                str(uuid4()),
+                self._faculty_id,
+                "Load",
+                1,
+                "Load",
+                self._load.terms.next_name(),
+                CLASSROOMS,
+                LABS,
                 accept=self._one_round_trip and self._load.rng.random() < ACCEPT_SHARE,
-            )  # fmt: skip
+            )
             self._transactions[reserve.transaction_id] = _LoadTransaction(reserve, now.boot_us)
             self._load.journal.begun += 1
         self._next_start_us = self._load.pacer.next_start_us(now)

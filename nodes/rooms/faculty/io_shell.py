@@ -434,8 +434,10 @@ def _load_programs(faculty: FacultyConfig) -> ProgramRegistry:
         if isinstance(configured_id, int) and (program_id := programs.id_of(name)) != configured_id:
             logger().warning(  # a key for the configured id would act as another program
                 "configured program id ignored: ids that are already assigned cannot change",
-                program=name, configured=configured_id, program_id=program_id,
-            )  # fmt: skip
+                program=name,
+                configured=configured_id,
+                program_id=program_id,
+            )
     return programs
 
 

@@ -89,9 +89,14 @@ class ProgramQueues(Generic[S]):
         self._ignored_counts = ignored
         self.refused = 0
         self.queues: FairQueue[_QueuedPayload[S]] = FairQueue(
-            limits, self._process_payload, self._is_revoked_or_late, discard=self._discard,
-            turn_max=TURN_REQUESTS_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_REQUESTS_MAX[pattern],
-        )  # fmt: skip
+            limits,
+            self._process_payload,
+            self._is_revoked_or_late,
+            discard=self._discard,
+            turn_max=TURN_REQUESTS_MAX,
+            heavy_bytes=HEAVY_BYTES,
+            heavy_max=HEAVY_REQUESTS_MAX[pattern],
+        )
         self._refuse_if_revoked = refuse_if_revoked
         self._effects: list[Effect] = []
 

@@ -82,7 +82,8 @@ _CLOSURE: Final = declare_message(
     RoomPeriod, None, Field("aula", "room", NONEMPTY), Field("cerrada", "closes", BOOL), *_TIMES, rule=_check_period
 )
 _AMENDMENT: Final = declare_message(
-    Amendment, None,
+    Amendment,
+    None,
     *_OWNER,
     Field("puestos", "seats", integer_type(0, SEATS_MAX), None),
     Field("horario", "hours", _nonempty_type(HOURS, allows_all=True), None),
@@ -103,7 +104,7 @@ _AMENDMENT: Final = declare_message(
     Field("requiere", "needs", LABELS, None),
     Field("nombre", "name", TEXT, None),
     Field("pauta", "series", SERIES, None),
-)  # fmt: skip
+)
 
 
 class _Dismissal(NamedTuple):

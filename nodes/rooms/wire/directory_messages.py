@@ -66,7 +66,8 @@ _HASH: Final = _hex_type(64)
 _KIND: Final = validated_type("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
 
 _GRANT: Final = declare_message(
-    Grant, None,
+    Grant,
+    None,
     Field("id", "id", _GRANT_ID),
     Field("clase", "kind", _KIND),
     Field("nombre", "name", NONEMPTY),
@@ -80,39 +81,44 @@ _GRANT: Final = declare_message(
     Field("usada", "redeemed_us", NUMBER, 0),
     Field("sesion", "session_hash", _HASH, ""),
     rule=_check_grant,
-)  # fmt: skip
+)
 
 _CHANGES: Final = (
     declare_message(events.DirectoryActivated, "activar"),
     declare_message(events.GrantCreated, "conceder", Field("concesion", "grant", record_type(_GRANT))),
     declare_message(
-        events.LinkRedeemed, "canjear",
+        events.LinkRedeemed,
+        "canjear",
         Field("id", "grant_id", _GRANT_ID),
         Field("sesion", "session_hash", _HASH),
         Field("vence", "expires_us", NUMBER),
     ),
     declare_message(
-        events.GrantsRevoked, "revocar",
+        events.GrantsRevoked,
+        "revocar",
         Field("ids", "grant_ids", FieldType(list_reader(_GRANT_ID.read, "id", 1, REVOKED_AT_ONCE_MAX), list)),
         Field("reason", "reason", NAME),
     ),
     declare_message(
-        events.KeyRevoked, "revocar_clave",
+        events.KeyRevoked,
+        "revocar_clave",
         Field("titular", "principal", NONEMPTY),
         Field("huella", "fingerprint", NONEMPTY),
     ),
     declare_message(
-        events.FacultiesAdded, "facultades",
+        events.FacultiesAdded,
+        "facultades",
         Field("facultades", "faculties", _pair_list_type(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
     ),
     declare_message(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
     declare_message(
-        events.ImportStarted, "importar",
+        events.ImportStarted,
+        "importar",
         Field("lista", "import_id", NAME),
         Field("semester", "term", NAME),
         Field("facultades", "faculty_ids", FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)),
     ),
-)  # fmt: skip
+)
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
 _SCHEMA_BY_TYPE: Final = {schema.kind: schema for schema in _CHANGES}
 

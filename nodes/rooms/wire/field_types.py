@@ -129,17 +129,20 @@ def _check_attribution(attribution: Attribution, _fields: Mapping[str, Any]) -> 
 
 
 _CHANNEL: Final = validated_type("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
-ATTRIBUTION: Final = record_type(declare_message(
-    Attribution, None,
-    Field("nombre", "name", NAME, ""),
-    Field("via", "via", _CHANNEL, ""),
-    Field("acceso", "grant_id", NAME, ""),
-    Field("importacion", "import_id", NAME, ""),
-    Field("deshace", "undone_import_id", NAME, ""),
-    Field("huella", "request_digest", NAME, ""),
-    Field("rol", "role", NAME, ""),
-    rule=_check_attribution,
-))._replace(words="map")  # fmt: skip
+ATTRIBUTION: Final = record_type(
+    declare_message(
+        Attribution,
+        None,
+        Field("nombre", "name", NAME, ""),
+        Field("via", "via", _CHANNEL, ""),
+        Field("acceso", "grant_id", NAME, ""),
+        Field("importacion", "import_id", NAME, ""),
+        Field("deshace", "undone_import_id", NAME, ""),
+        Field("huella", "request_digest", NAME, ""),
+        Field("rol", "role", NAME, ""),
+        rule=_check_attribution,
+    )
+)._replace(words="map")
 
 
 # --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)
@@ -164,11 +167,12 @@ class _ReasonFields(NamedTuple):
 
 
 _REASON_FIELDS: Final = declare_message(
-    _ReasonFields, None,
+    _ReasonFields,
+    None,
     Field("reason", "text", nullable(TEXT), None),
     Field("motivo", "code", nullable(NONEMPTY), None),
     Field("valores", "values", nullable(FieldType(_read_reason_values)), None),
-)  # fmt: skip
+)
 
 
 def _read_reason(fields: Mapping[str, Any]) -> str | None:
@@ -210,11 +214,12 @@ class _FacultyRooms(NamedTuple):
 
 
 _RESERVED_ROOMS: Final = declare_message(
-    _FacultyRooms, None,
+    _FacultyRooms,
+    None,
     Field("faculty_id", "faculty_id", ID),
     Field("facultad", "faculty", NAME),
     Field("aulas", "rooms", ROOM_IDS),
-)  # fmt: skip
+)
 
 
 def _read_reserved(value: Any) -> Mapping[str, set[OwningFaculty]]:
@@ -286,12 +291,13 @@ def _read_renamed(value: Any) -> tuple[tuple[str, str], ...]:
 RENAMED_ROOMS: Final = FieldType(_read_renamed, dict)
 
 _CHANGE: Final = declare_message(
-    Change, None,
+    Change,
+    None,
     Field("faculty_id", "faculty_id", ID),
     Field("transaccion", "transaction_id", NONEMPTY),
     Field("de", "room", NONEMPTY),
     Field("a", "to", TEXT, None),
-)  # fmt: skip
+)
 
 
 def _read_changes(value: Any) -> tuple[Change, ...]:

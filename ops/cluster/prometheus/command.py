@@ -113,8 +113,13 @@ def write_configuration(
 
 @click.command()
 @directory_option
-@click.option("--interval-s", type=click.IntRange(1, 60), default=INTERVAL_S, show_default=True,
-              help="Scrape interval in seconds.")  # fmt: skip
+@click.option(
+    "--interval-s",
+    type=click.IntRange(1, 60),
+    default=INTERVAL_S,
+    show_default=True,
+    help="Scrape interval in seconds.",
+)
 @click.option("--chat", is_flag=True, help="Also monitor the cluster's messenger.")
 @click.option("--no-web", is_flag=True, help="Do not monitor the web interfaces.")
 @click.option("--write-only", is_flag=True, help="Write the configuration, print its path and exit.")

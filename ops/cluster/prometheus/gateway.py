@@ -85,8 +85,15 @@ def serve(gateway: MetricsGateway, listeners: list[socket.socket]) -> None:
     """Serve requests until SIGTERM or Ctrl-C."""
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     settings = uvicorn.Config(
-        gateway.app, log_config=None, access_log=False, server_header=False, proxy_headers=False, ws="none",
-        lifespan="off", limit_concurrency=CONNECTIONS_MAX, timeout_graceful_shutdown=FETCH_TIMEOUT_S,
-    )  # fmt: skip
+        gateway.app,
+        log_config=None,
+        access_log=False,
+        server_header=False,
+        proxy_headers=False,
+        ws="none",
+        lifespan="off",
+        limit_concurrency=CONNECTIONS_MAX,
+        timeout_graceful_shutdown=FETCH_TIMEOUT_S,
+    )
     with suppress(KeyboardInterrupt):
         uvicorn.Server(settings).run(listeners)

@@ -118,8 +118,14 @@ def kill_primary(cycles: int, seed: int | None, output: str, engine: bool, one_r
 
 
 @drill.command()
-@click.option("--for", "freeze_ms", type=click.IntRange(FREEZE_MS_MIN), default=FREEZE_MS, show_default=True,
-              help="Duration of the freeze in milliseconds.")  # fmt: skip
+@click.option(
+    "--for",
+    "freeze_ms",
+    type=click.IntRange(FREEZE_MS_MIN),
+    default=FREEZE_MS,
+    show_default=True,
+    help="Duration of the freeze in milliseconds.",
+)
 @_add_drill_options
 @_engine_option
 def freeze(freeze_ms: int, cycles: int, seed: int | None, output: str, engine: bool, one_round_trip: bool) -> None:
@@ -215,9 +221,14 @@ def _run_drill(
         runs.append(run)
         if run.broken:
             break
-    summary = {"drill": topology.name, "cycles": sum(len(run.courses) for run in runs), **_summarize_runs(runs),
-               "seconds": round(time.monotonic() - began_s, 1), "seed": seed,
-               "one_round_trip": lab.config.uses_one_round_trip}  # fmt: skip
+    summary = {
+        "drill": topology.name,
+        "cycles": sum(len(run.courses) for run in runs),
+        **_summarize_runs(runs),
+        "seconds": round(time.monotonic() - began_s, 1),
+        "seed": seed,
+        "one_round_trip": lab.config.uses_one_round_trip,
+    }
     outcome, exit_code = "all guarantees held", OK
     if run.broken:
         outcome, exit_code = f"{'; '.join(run.broken)}; the cluster is kept in {scratch.path}", INTEGRITY

@@ -138,8 +138,9 @@ def prepare_fault_context_under_load(
             load.skip_pauses(0)
     raise CommandExit(
         f"the servers did not stay in sync under load in {FULL_LOAD_ATTEMPTS} attempts; run the drill on a less busy "
-        "machine", UNREACHABLE,
-    )  # fmt: skip
+        "machine",
+        UNREACHABLE,
+    )
 
 
 def await_ready(cluster: RunningCluster) -> dict[str, Any]:

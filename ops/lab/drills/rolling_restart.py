@@ -69,14 +69,25 @@ def rolling_restart(cycles: int, seed: int, *, one_round_trip: bool = False) -> 
         failures = [*verdict.violation_messages(), *(restart.wrong for restart in restarts if restart.wrong)]
         scratch.is_kept = bool(failures)
     summary = {
-        "drill": "rolling-restart", "cycles": cycles, "restarts": len(restarts), "requests": verdict.requests,
-        "results": verdict.result_count, "lost": verdict.lost, "duplicates": verdict.duplicates,
-        "unknown": verdict.unknown, "stale_results": verdict.stale_results,
-        "contradictions": len(verdict.contradictions), "violations": len(verdict.violations),
-        "logs_equal": verdict.logs_equal, "events": verdict.events, "pauses": _pause_statistics_by_role(restarts),
-        "failures": failures, "seconds": round(time.monotonic() - began_s, 1), "seed": seed,
+        "drill": "rolling-restart",
+        "cycles": cycles,
+        "restarts": len(restarts),
+        "requests": verdict.requests,
+        "results": verdict.result_count,
+        "lost": verdict.lost,
+        "duplicates": verdict.duplicates,
+        "unknown": verdict.unknown,
+        "stale_results": verdict.stale_results,
+        "contradictions": len(verdict.contradictions),
+        "violations": len(verdict.violations),
+        "logs_equal": verdict.logs_equal,
+        "events": verdict.events,
+        "pauses": _pause_statistics_by_role(restarts),
+        "failures": failures,
+        "seconds": round(time.monotonic() - began_s, 1),
+        "seed": seed,
         "one_round_trip": one_round_trip,
-    }  # fmt: skip
+    }
     return summary, scratch.path if failures else None
 
 

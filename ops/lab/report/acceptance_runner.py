@@ -55,8 +55,12 @@ def check_basic_allocation(stage: LoadDriver) -> AcceptanceResult:
     )
     logged_count = sum("Confirmed" in item for item in events)
     accepted = _count_accepted(results)
-    return AcceptanceResult("CP1", accepted == exact == logged_count == 3, "observed_CP1",
-                {"accepted": accepted, "exact": exact, "logged": logged_count})  # fmt: skip
+    return AcceptanceResult(
+        "CP1",
+        accepted == exact == logged_count == 3,
+        "observed_CP1",
+        {"accepted": accepted, "exact": exact, "logged": logged_count},
+    )
 
 
 def check_concurrent_requests(stage: LoadDriver) -> AcceptanceResult:
@@ -64,16 +68,25 @@ def check_concurrent_requests(stage: LoadDriver) -> AcceptanceResult:
     term = _unique_term_name("CP2")
     requests = [
         RequestToSend(faculty, ProgramRequest(name, 3, 1, term))
-        for faculty in stage.config.faculties for name in faculty.programs.values()
-    ]  # fmt: skip
+        for faculty in stage.config.faculties
+        for name in faculty.programs.values()
+    ]
     results = stage.send_requests(requests, len(requests))
     _await_quiescence(stage)
     with open_log_readonly(_primary_data_directory(stage)) as log:
         double_grants = sum(rule.rule in ("double-grant", "conservation") for rule in find_rule_violations(log))
     answered = sum(result.status in DEFINITE for result in results)
-    return AcceptanceResult("CP2", answered == len(requests) and not double_grants, "observed_CP2",
-                {"answered": answered, "requests": len(requests), "faculties": len(stage.config.faculties),
-                 "twice": double_grants})  # fmt: skip
+    return AcceptanceResult(
+        "CP2",
+        answered == len(requests) and not double_grants,
+        "observed_CP2",
+        {
+            "answered": answered,
+            "requests": len(requests),
+            "faculties": len(stage.config.faculties),
+            "twice": double_grants,
+        },
+    )
 
 
 def check_all_labs_allocatable(stage: LoadDriver) -> AcceptanceResult:
@@ -99,14 +112,18 @@ def check_lab_exhaustion(stage: LoadDriver) -> AcceptanceResult:
     ]
     mobile_count = sum(len(item["mobile"]) for item in reserved_events)
     alerts = [
-        event["body"]["code"] for event in _export_primary_events(stage)
+        event["body"]["code"]
+        for event in _export_primary_events(stage)
         if event["type"] == "AlertRaised" and event["body"]["term"] == term
-    ]  # fmt: skip
+    ]
     statuses = [item.status for item in results]
     is_met = statuses == [ACCEPTED] * 3 + [DENIED, ACCEPTED] and mobile_count == 40 and bool(alerts)
-    return AcceptanceResult("CP4", is_met, "observed_CP4",
-                {"mobile": mobile_count, "denied": statuses[3], "alerts": ", ".join(alerts) or "-",
-                 "after": statuses[4]})  # fmt: skip
+    return AcceptanceResult(
+        "CP4",
+        is_met,
+        "observed_CP4",
+        {"mobile": mobile_count, "denied": statuses[3], "alerts": ", ".join(alerts) or "-", "after": statuses[4]},
+    )
 
 
 def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
@@ -127,9 +144,18 @@ def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_st
     _await_quiescence(stage)
     times = _count_confirmations(stage, result)
     is_met = result.status == ACCEPTED and times == 1 and (result.epoch or 0) > primary["epoch"]
-    return AcceptanceResult("CP5", is_met, "observed_CP5",
-                {"status": result.status, "attempts": result.attempts, "epoch": result.epoch,
-                 "epoch_before": primary["epoch"], "times": times})  # fmt: skip
+    return AcceptanceResult(
+        "CP5",
+        is_met,
+        "observed_CP5",
+        {
+            "status": result.status,
+            "attempts": result.attempts,
+            "epoch": result.epoch,
+            "epoch_before": primary["epoch"],
+            "times": times,
+        },
+    )
 
 
 def check_results_in_every_log(data_dirs: Sequence[Path], replies: Sequence[FinalReply]) -> AcceptanceResult:
@@ -221,8 +247,12 @@ def check_lost_reply(stage: LoadDriver, directory: Path, on_step: StepObserver =
             [result] = stage.send_requests([RequestToSend(faculty, request)], 1)
         _await_quiescence(stage)
         times = _count_confirmations(stage, result)
-    return AcceptanceResult("CP10", result.status == ACCEPTED and times == 1, "observed_CP10",
-                {"cut_ms": CUT_MS, "status": result.status, "times": times})  # fmt: skip
+    return AcceptanceResult(
+        "CP10",
+        result.status == ACCEPTED and times == 1,
+        "observed_CP10",
+        {"cut_ms": CUT_MS, "status": result.status, "times": times},
+    )
 
 
 def _unique_term_name(case: str) -> str:

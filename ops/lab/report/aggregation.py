@@ -195,11 +195,15 @@ def _primary_kill_data(run: RunRecord, requests: Iterable[RequestLatency]) -> Pl
         "requests": len(affected),
         "satisfied": sum(request.is_satisfied for request in affected),
         "timeline": sorted(
-            (round((request.began_us - primary_kill.killed_us) / 1_000, 2), round(request.program_us / 1_000, 2),
-             request.pattern)
-            for request in affected if request.began_us is not None and request.program_us is not None
+            (
+                round((request.began_us - primary_kill.killed_us) / 1_000, 2),
+                round(request.program_us / 1_000, 2),
+                request.pattern,
+            )
+            for request in affected
+            if request.began_us is not None and request.program_us is not None
         ),
-    }  # fmt: skip
+    }
 
 
 def _acceptance_case_data(case: AcceptanceResult, run: RunRecord) -> Plain:

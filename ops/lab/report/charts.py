@@ -71,8 +71,9 @@ def _logarithmic_ticks(low: float, high: float) -> list[float]:
     """Return logarithmic ticks at 1, 2 and 5 times each power of ten, covering the range from `low` to `high`."""
     ticks = [
         factor * 10.0**power
-        for power in range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1) for factor in (1, 2, 5)
-    ]  # fmt: skip
+        for power in range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
+        for factor in (1, 2, 5)
+    ]
     first = max(i for i, tick in enumerate(ticks) if tick <= low * 1.000001)
     last = next((i for i, tick in enumerate(ticks) if tick >= high), len(ticks) - 1)
     return ticks[first : max(last, first + 1) + 1]
@@ -93,9 +94,15 @@ def render_scatter_plot(
 
 
 def _render_plot(
-    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, markers: Sequence[AxisMarker],
+    series: Sequence[Series],
+    x_label: str,
+    y_label: str,
+    *,
+    log_x: bool,
+    log_y: bool,
+    markers: Sequence[AxisMarker],
     as_dots: bool,
-) -> str:  # fmt: skip
+) -> str:
     series = [item for item in series if any(value is not None for _, value in item.points)]
     if not series:
         return ""

@@ -100,13 +100,21 @@ def _render_latency_table(figures: Plain, words: Words) -> str:
     if any(load["seen_by"] == "faculty" for load in figures["loads"]):
         notes.append(words["seen_by_faculty"])
     charts = [
-        _render_figure(words[f"distribution_{measured_by}"], render_line_chart(
-            [Series(workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
-             for load in figures["loads"] if (distribution := load["distribution"][measured_by])],
-            words["ms"], words["share"], log_x=True,
-        ))
+        _render_figure(
+            words[f"distribution_{measured_by}"],
+            render_line_chart(
+                [
+                    Series(workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
+                    for load in figures["loads"]
+                    if (distribution := load["distribution"][measured_by])
+                ],
+                words["ms"],
+                words["share"],
+                log_x=True,
+            ),
+        )
         for measured_by in ("server", "program")
-    ]  # fmt: skip
+    ]
     return (
         _render_section_heading(words["table3"], " ".join(notes))
         + _render_table(tables.build_latency_table(figures, words), "figures table3")
@@ -155,22 +163,42 @@ def _render_failover_timeline(primary_kill: Plain, words: Words) -> str:
     markers = [AxisMarker(0, words["killed"])]
     if primary_kill["first_reply_ms"] is not None:
         markers.append(AxisMarker(primary_kill["first_reply_ms"], words["first_result"]))
-    return _render_chart_group([_render_figure(words["timeline"], render_scatter_plot(
-        series, words["since_kill"], words["request_ms"], markers, log_y=True,
-    ))])  # fmt: skip
+    return _render_chart_group(
+        [
+            _render_figure(
+                words["timeline"],
+                render_scatter_plot(
+                    series,
+                    words["since_kill"],
+                    words["request_ms"],
+                    markers,
+                    log_y=True,
+                ),
+            )
+        ]
+    )
 
 
 def _render_stress_section(figures: Plain, words: Words) -> str:
     steps = [step for step in figures["steps"] if step["program"]]
     if not steps:
         return ""
-    rate = render_line_chart([Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
-                 words["programs_at_once"], words["per_second"], log_x=True)  # fmt: skip
+    rate = render_line_chart(
+        [Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
+        words["programs_at_once"],
+        words["per_second"],
+        log_x=True,
+    )
     times = render_line_chart(
-        [Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
-         for name in ("p50", "p95", "p99")],
-        words["programs_at_once"], words["ms"], log_x=True, log_y=True,
-    )  # fmt: skip
+        [
+            Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
+            for name in ("p50", "p95", "p99")
+        ],
+        words["programs_at_once"],
+        words["ms"],
+        log_x=True,
+        log_y=True,
+    )
     return (
         _render_section_heading(words["stress"], words["stress_about"])
         + _render_table(tables.build_stress_table(figures, words), "figures numbered")

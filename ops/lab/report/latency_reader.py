@@ -55,9 +55,11 @@ def _load_cached_latencies(path: Path, log: LmdbLog) -> LatencyReadModel:
     if seq == 0:
         return model
     batch = next(log.batches(seq), None)
-    return model if batch is not None and (batch.last_seq, batch.hash) == (seq, model.checkpoint.hash) else (
-        LatencyReadModel()
-    )  # fmt: skip
+    return (
+        model
+        if batch is not None and (batch.last_seq, batch.hash) == (seq, model.checkpoint.hash)
+        else (LatencyReadModel())
+    )
 
 
 def _add_timings(model: LatencyReadModel, kind: str, name: str, data: Path) -> None:

@@ -28,5 +28,6 @@ def count_rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[di
     titles = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
     return [
         {"term": term.name, "name": name, "classrooms": term.classrooms()._asdict(), "labs": term.labs()._asdict()}
-        for wanted_term, name in titles.items() if (term := inventory.terms.get(wanted_term)) is not None
-    ]  # fmt: skip
+        for wanted_term, name in titles.items()
+        if (term := inventory.terms.get(wanted_term)) is not None
+    ]

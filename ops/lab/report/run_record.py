@@ -143,14 +143,16 @@ def read_run(directory: Path) -> RunRecord | None:
             raise ValueError("unsupported format version")
         primary_kill = data["strike"]
         rounds = [LoadRound(**{**item, "load": LoadSpec(**item["load"])}) for item in data["rounds"]]
-        return RunRecord(**{
-            **data,
-            "rounds": rounds,
-            "strike": None if primary_kill is None else PrimaryKill(**primary_kill),
-            "steps": [ConcurrencyStep(**item) for item in data["steps"]],
-            "cases": [AcceptanceResult(**item) for item in data["cases"]],
-            "usage": [ResourceUsage(**item) for item in data["usage"]],
-        })  # fmt: skip
+        return RunRecord(
+            **{
+                **data,
+                "rounds": rounds,
+                "strike": None if primary_kill is None else PrimaryKill(**primary_kill),
+                "steps": [ConcurrencyStep(**item) for item in data["steps"]],
+                "cases": [AcceptanceResult(**item) for item in data["cases"]],
+                "usage": [ResourceUsage(**item) for item in data["usage"]],
+            }
+        )
     except (ValueError, KeyError, TypeError) as error:
         raise InvalidRunFile(f"{path} is not a valid run file: {error}") from None
 

@@ -143,8 +143,12 @@ def _check_latency_table_complete(stage: LoadDriver, rounds: list[LoadRound]) ->
     filled = len({item.load for item in rounds if answered[item.term]})
     loads = len({item.load for item in rounds})
     expected_count = len(rounds) * workloads.FACULTIES * workloads.FACULTIES
-    return AcceptanceResult("CP7", filled == loads and requests == expected_count, "observed_CP7",
-                {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
+    return AcceptanceResult(
+        "CP7",
+        filled == loads and requests == expected_count,
+        "observed_CP7",
+        {"filled": filled, "loads": loads, "requests": requests},
+    )
 
 
 def _check_recovery_time(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResult:
@@ -152,9 +156,17 @@ def _check_recovery_time(stage: LoadDriver, primary_kill: PrimaryKill | None) ->
     results = [item for item in stage.told if item.term in primary_kill.terms]
     satisfied = sum(item.status == "ACCEPTED" for item in results)
     ms = primary_kill.first_reply_ms
-    return AcceptanceResult("CP8", ms is not None and satisfied == len(results), "observed_CP8",
-                {"server": primary_kill.server, "ms": None if ms is None else round(ms), "satisfied": satisfied,
-                 "requests": len(results)})  # fmt: skip
+    return AcceptanceResult(
+        "CP8",
+        ms is not None and satisfied == len(results),
+        "observed_CP8",
+        {
+            "server": primary_kill.server,
+            "ms": None if ms is None else round(ms),
+            "satisfied": satisfied,
+            "requests": len(results),
+        },
+    )
 
 
 def _check_stress_test(stage: LoadDriver, steps: list[ConcurrencyStep]) -> AcceptanceResult:

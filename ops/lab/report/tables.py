@@ -48,7 +48,7 @@ def build_latency_table(figures: Plain, words: Words) -> ReportTable:
         [words["program_range"], *(_format_min_max(load["program"]) for load in loads)],
         [words["outcomes"], *(" / ".join(str(load[outcome]) for outcome in OUTCOMES) for load in loads)],
         [words["per_second"], *(format_one_decimal(load["per_second"]) for load in loads)],
-    ]  # fmt: skip
+    ]
     columns = [words["measure"], *(workload_title(load, words) for load in loads)]
     return ReportTable(columns, rows, [words["measure"], *map(workload_name, loads)])
 
@@ -69,13 +69,14 @@ def build_protocol_step_table(figures: Plain, words: Words) -> ReportTable:
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
     rows = [
         [
-            workload_name(leg), names[leg["measured_by"]],
+            workload_name(leg),
+            names[leg["measured_by"]],
             words["leg_program"] if leg["leg"] == "program" else words[leg["leg"]],
             str(leg["measured"]),
             *(format_figure(leg[f"{name}_ms"]) for name in ("mean", "min", "p50", "p95", "p99", "max")),
         ]
         for leg in figures["legs"]
-    ]  # fmt: skip
+    ]
     headings = ("load", "measured_by", "leg", "count", "mean", "min", "p50", "p95", "p99", "max")
     return _build_table([words[head] for head in headings], rows)
 
@@ -121,17 +122,23 @@ def build_acceptance_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of expected and observed results for the acceptance tests."""
     verdicts = {True: words["met"], False: words["not_met"], None: words["not_measured"]}
     rows = [
-        [case["name"], words[f"expected_{case['name']}"], _describe_observed_result(case, words),
-         verdicts[case["is_met"]]]
+        [
+            case["name"],
+            words[f"expected_{case['name']}"],
+            _describe_observed_result(case, words),
+            verdicts[case["is_met"]],
+        ]
         for case in figures["cases"]
-    ]  # fmt: skip
+    ]
     return _build_table([words[key] for key in ("case", "expected", "observed", "verdict")], rows)
 
 
 def _describe_observed_result(case: Plain, words: Words) -> str:
     answers = {True: words["yes"], False: words["no"], None: NOTHING}
-    values = {name: answers[value] if value is None or value is True or value is False else value
-            for name, value in case["told"].items()}  # fmt: skip
+    values = {
+        name: answers[value] if value is None or value is True or value is False else value
+        for name, value in case["told"].items()
+    }
     return words[case["sentence"]].format(**values)
 
 
@@ -147,10 +154,14 @@ def conclusion_sentences(figures: Plain, words: Words) -> list[str]:
         servers, program_means = (
             [load[measured_by]["mean_ms"] for load in timed] for measured_by in ("server", "program")
         )
-        sentences.append(words["conclude_times"].format(
-            least=format_figure(min(servers)), most=format_figure(max(servers)),
-            program_least=format_figure(min(program_means)), program_most=format_figure(max(program_means)),
-        ))  # fmt: skip
+        sentences.append(
+            words["conclude_times"].format(
+                least=format_figure(min(servers)),
+                most=format_figure(max(servers)),
+                program_least=format_figure(min(program_means)),
+                program_most=format_figure(max(program_means)),
+            )
+        )
     if figures["strike"] and figures["strike"]["first_reply_ms"] is not None:
         sentences.append(words["conclude_recovery"].format(ms=round(figures["strike"]["first_reply_ms"])))
     if figures["steps"]:

@@ -79,10 +79,21 @@ class _CommaSeparatedSet(click.ParamType):  # type: ignore[type-arg]  # not gene
 @click.option("--coverage", is_flag=True, help="Also print event counts and the fault situations never reached.")
 @output_option(TABLE, JSON)
 def sim(
-    seeds: int | None, first: int | None, seed: int | None, loads: tuple[str, ...], mutant: str | None,
-    search_mutants: bool, jobs: int, trace: bool, without: frozenset[int], calm: frozenset[str], draw: int, output: str,
-    coverage: bool = False, one_round_trip: bool = False,
-) -> None:  # fmt: skip
+    seeds: int | None,
+    first: int | None,
+    seed: int | None,
+    loads: tuple[str, ...],
+    mutant: str | None,
+    search_mutants: bool,
+    jobs: int,
+    trace: bool,
+    without: frozenset[int],
+    calm: frozenset[str],
+    draw: int,
+    output: str,
+    coverage: bool = False,
+    one_round_trip: bool = False,
+) -> None:
     """Simulate the whole cluster under seeded random faults and check every invariant.
 
     The run stops at the first failure, which is then shrunk to the few faults needed to cause it. A seed reproduces
@@ -146,9 +157,16 @@ def _select_seeds(seed: int | None, first: int | None, count: int | None) -> ran
 
 
 def _run_simulations(
-    names: tuple[str, ...], seeds: range, mutant: str | None, jobs: int, output: str, *, directed: bool, coverage: bool,
+    names: tuple[str, ...],
+    seeds: range,
+    mutant: str | None,
+    jobs: int,
+    output: str,
+    *,
+    directed: bool,
+    coverage: bool,
     one_round_trip: bool,
-) -> bool:  # fmt: skip
+) -> bool:
     started = time.monotonic()
     failures = run_directed_schedules(mutant) if directed else []
     totals = NOTHING
@@ -159,9 +177,15 @@ def _run_simulations(
     seconds = time.monotonic() - started
     failure = failures[0] if failures else totals.failure
     report.print_run_report(
-        totals, failure, _shrink_failure(failure, mutant), mutant=mutant, jobs=jobs, seconds=seconds, output=output,
+        totals,
+        failure,
+        _shrink_failure(failure, mutant),
+        mutant=mutant,
+        jobs=jobs,
+        seconds=seconds,
+        output=output,
         coverage=coverage,
-    )  # fmt: skip
+    )
     return failure is not None
 
 

@@ -101,9 +101,13 @@ class EndToEndLoad:
         for faculty_id, pattern in enumerate(PATTERNS, start=1):
             names = [f"program {faculty_id}{letter}" for letter in "abcdefgh"[:PROGRAMS]]
             faculty = VirtualFaculty(
-                self, faculty_id, pattern, OWN_TERM, {1: f"{names[0]}0"},
+                self,
+                faculty_id,
+                pattern,
+                OWN_TERM,
+                {1: f"{names[0]}0"},
                 one_round_trip=self.one_round_trip and pattern == ASYNC,
-            )  # fmt: skip
+            )
             self.faculties[faculty.name] = faculty
             for name in names:
                 encoding = self.random.choice(list(Encoding))
@@ -145,9 +149,13 @@ class EndToEndLoad:
         self.transactions += 1
         term = self.transactions // TERM_TRANSACTIONS - (rng.random() < 0.2)
         program.request = ProgramRequest(
-            f"{program.name}{self.transactions // NAME_TRANSACTIONS}", rng.randint(1, 3), rng.randint(0, 2),
-            f"term {term}" if term > 0 else None, transaction_id, rng.random() < 0.3,
-        )  # fmt: skip
+            f"{program.name}{self.transactions // NAME_TRANSACTIONS}",
+            rng.randint(1, 3),
+            rng.randint(0, 2),
+            f"term {term}" if term > 0 else None,
+            transaction_id,
+            rng.random() < 0.3,
+        )
         self._send_request(program)
         if rng.random() < RIVALS:
             self.cluster.call_later(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)

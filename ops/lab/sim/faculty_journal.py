@@ -86,8 +86,12 @@ class FacultyJournal(ClientJournal):
         """Return whether a faculty's reservation request matches a program's request."""
         term = self.own_term if request.term is None else request.term
         return (reserve.program, reserve.classrooms, reserve.labs, reserve.term, reserve.partial) == (
-            request.program, request.classrooms, request.labs, term, request.partial,
-        )  # fmt: skip
+            request.program,
+            request.classrooms,
+            request.labs,
+            term,
+            request.partial,
+        )
 
     # -- replies
 

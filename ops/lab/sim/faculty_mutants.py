@@ -87,33 +87,43 @@ def _count_out_of_sync_copies(
 
 FACULTY_MUTANTS: dict[str, Mutant] = {
     "new id at a retry": Mutant(
-        "A10", "a faculty retries with a new transaction id",
+        "A10",
+        "a faculty retries with a new transaction id",
         ((FacultyCore, "_retry_due_transactions", _retry_under_a_new_id),),
     ),
     "unknown told as denied": Mutant(
-        "A10", "a faculty reports DENIED when the result is unknown",
+        "A10",
+        "a faculty reports DENIED when the result is unknown",
         ((FacultyCore, "_unknown_result", _fabricate_denial),),
     ),
     "epoch of a beat ignored": Mutant(
-        "A6", "a faculty follows any active server, whatever its epoch",
+        "A6",
+        "a faculty follows any active server, whatever its epoch",
         ((FacultyCore, "_follow_active_server", _follow_ignoring_epochs),),
     ),
     "doubt forgotten": Mutant(
-        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_was_never_executed", _ignore_uncertain_attempts),)
+        "A10",
+        "a retry after UNKNOWN may get UNAVAILABLE",
+        ((FacultyCore, "_was_never_executed", _ignore_uncertain_attempts),),
     ),
     "programs saved last": Mutant(
-        "A21", "a request is sent before its program's id is durable",
+        "A21",
+        "a request is sent before its program's id is durable",
         ((FacultyCore, "on_request", _save_programs_after_sending),),
     ),
     "expiry pushed to the oldest": Mutant(
-        "A9", "an expiry is pushed for the wrong hold of a faculty",
+        "A9",
+        "an expiry is pushed for the wrong hold of a faculty",
         ((FrontendCore, "_notify_expiry", _send_expiry_to_oldest_request),),
     ),
     "refusal of one attempt believed": Mutant(
-        "A3", "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
-        ((RequestRetryState, "_mark_unknown_after_retry", _pass_refusal_unchecked),)
+        "A3",
+        "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
+        ((RequestRetryState, "_mark_unknown_after_retry", _pass_refusal_unchecked),),
     ),
     "replaced disk counted": Mutant(
-        "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "count_copies", _count_out_of_sync_copies),)
+        "R1",
+        "a receipt counts the copy of a disk that was replaced",
+        ((primary, "count_copies", _count_out_of_sync_copies),),
     ),
-}  # fmt: skip
+}

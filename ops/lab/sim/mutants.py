@@ -107,44 +107,56 @@ def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: Transa
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
     "expiry not logged": Mutant(
-        "A9", "a hold ends on the primary without an event", ((PrimaryRole, "_record_timer_events", _expire_without_logging),)
+        "A9",
+        "a hold ends on the primary without an event",
+        ((PrimaryRole, "_record_timer_events", _expire_without_logging),),
     ),
     "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_retry_as_new),)),
     "conflict taken for a repetition": Mutant(
-        "A10", "a different request with a known id gets the original request's result",
+        "A10",
+        "a different request with a known id gets the original request's result",
         ((reserve, "answer_retry_of_finished", _repeat_without_compare),),
     ),
     "mobile lab counted twice": Mutant(
-        "A14", "a classroom lent as a lab stays free as a classroom",
+        "A14",
+        "a classroom lent as a lab stays free as a classroom",
         ((write_model, "build_room_set", _omit_mobile_labs),),
     ),
     "part of a joined room granted": Mutant(
-        "A14", "allocating a joined room takes only one of its parts", ((write_model, "build_room_set", _reserve_only_first_parts),)
+        "A14",
+        "allocating a joined room takes only one of its parts",
+        ((write_model, "build_room_set", _reserve_only_first_parts),),
     ),
     "taken room closed": Mutant(
-        "A14", "a correction closes or assigns an occupied room",
+        "A14",
+        "a correction closes or assigns an occupied room",
         ((corrections._Correction, "_check_free", _treat_all_rooms_as_free),),
     ),
     "taken hours not looked at": Mutant(
         "A14", "a shared room is free at every hour", ((Timetable, "free_at", _ignore_hours_of_shared_rooms),)
     ),
     "shared room freed for all": Mutant(
-        "A14", "releasing a shared room also releases other programs' meeting times",
+        "A14",
+        "releasing a shared room also releases other programs' meeting times",
         ((Timetable, "vacate_rooms", _release_room_at_all_hours),),
     ),
     "moved at whatever hour": Mutant(
-        "A14", "a correction assigns a shared room at times when it is occupied",
+        "A14",
+        "a correction assigns a shared room at times when it is occupied",
         ((corrections.FreeRooms, "free_during", _treat_shared_rooms_as_free),),
     ),
     "repeated change done twice": Mutant(
-        "A10", "a correction that is sent again is carried out again",
+        "A10",
+        "a correction that is sent again is carried out again",
         ((WriteModel, "find_admin_outcome", _ignore_earlier_results), (WriteModel, "_store_command", _remember_newest)),
     ),
-    "deadline by wall clock": Mutant("R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_clock_timestamp),)),
+    "deadline by wall clock": Mutant(
+        "R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_clock_timestamp),)
+    ),
     "deadlines not extended": Mutant(
         "R13", "holds expire during an outage", ((Holds, "extend", _skip_deadline_extension),)
     ),
-}  # fmt: skip
+}
 
 MUTANTS: dict[str, Mutant] = (
     kernel.MUTANTS

@@ -35,7 +35,11 @@ DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in ran
 TODAY: Final = DAYS[4]
 _SERIES: Final = Requirements(hours=parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50"]), term_start=str(MONDAY))
 REQUIREMENTS: Final = (
-    None, Requirements(25), Requirements(50), Requirements(0, ("beamer",)), Requirements(20, (), ("B1",)),
+    None,
+    Requirements(25),
+    Requirements(50),
+    Requirements(0, ("beamer",)),
+    Requirements(20, (), ("B1",)),
     Requirements(20, hours=parse_meeting_times(["MO 08:00-09:50"])),
     Requirements(hours=parse_meeting_times(["MO 09:50-11:40"]), group="02"),
     Requirements(hours=parse_meeting_times(["MO 08:00-09:50", "WE 08:00-09:50"])),
@@ -47,11 +51,15 @@ REQUIREMENTS: Final = (
     _SERIES._replace(weeks=parse_week_ranges(["2-6"]), skips_breaks=True),
     _SERIES._replace(hours=(), dates=((DAYS[2], 8 * 60, 10 * 60), (DAYS[9], 9 * 60, 12 * 60))),
     _SERIES._replace(seats=500, origin=(("row", "7"),)),
-)  # fmt: skip
+)
 AMENDMENTS: Final[tuple[dict[str, Any], ...]] = (
-    {"seats": 30}, {"hours": parse_meeting_times(["WE 09:00-10:50"])}, {"last": DAYS[9]}, {"cancels": True},
-    {"dates": ((DAYS[7], 14 * 60, 16 * 60),)}, {"details": (("note", "Quiz"),)},
-)  # fmt: skip
+    {"seats": 30},
+    {"hours": parse_meeting_times(["WE 09:00-10:50"])},
+    {"last": DAYS[9]},
+    {"cancels": True},
+    {"dates": ((DAYS[7], 14 * 60, 16 * 60),)},
+    {"details": (("note", "Quiz"),)},
+)
 
 
 class OperatorChangesLoad(RoomsLoad):
@@ -127,10 +135,13 @@ class OperatorChangesLoad(RoomsLoad):
         """Return a command that adds or removes a holiday, or moves a term's last day."""
         rng, holiday = self.random, self.random.choice(DAYS[5:7])
         command = SetTermDates(f"dates-{self._operator_command_count}", rng.choice(self.terms), REGISTRAR)
-        return rng.choice((
-            command._replace(pauses=((holiday, holiday, "Holiday"),)), command._replace(drops=(holiday,)),
-            command._replace(last=str(MONDAY + timedelta(weeks=rng.randint(13, 16)))),
-        ))  # fmt: skip
+        return rng.choice(
+            (
+                command._replace(pauses=((holiday, holiday, "Holiday"),)),
+                command._replace(drops=(holiday,)),
+                command._replace(last=str(MONDAY + timedelta(weeks=rng.randint(13, 16)))),
+            )
+        )
 
     def _advance_transaction(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
         if not isinstance(command, OperatorCommand):

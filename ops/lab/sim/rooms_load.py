@@ -104,11 +104,17 @@ class RoomsLoad:
         self.transactions += 1
         client.plan = rng.choices(("accept", "reject", "never"), (70, 15, 15))[0]
         reserve = Reserve(
-            transaction_id=f"{client.name}-{self.transactions}", faculty_id=client.faculty_id,
-            faculty=f"faculty {client.faculty_id}", program_id=client.name, program=f"program {client.name}",
-            term=rng.choice(self.terms), classrooms=rng.randint(1, 3), labs=rng.randint(0, 2),
-            partial=rng.random() < 0.3, accept=self.one_round_trip and client.plan == "accept",
-        )  # fmt: skip
+            transaction_id=f"{client.name}-{self.transactions}",
+            faculty_id=client.faculty_id,
+            faculty=f"faculty {client.faculty_id}",
+            program_id=client.name,
+            program=f"program {client.name}",
+            term=rng.choice(self.terms),
+            classrooms=rng.randint(1, 3),
+            labs=rng.randint(0, 2),
+            partial=rng.random() < 0.3,
+            accept=self.one_round_trip and client.plan == "accept",
+        )
         self._issue_command(client, reserve)
 
     def _issue_command(self, client: SimulatedClient, command: commands.Command) -> None:

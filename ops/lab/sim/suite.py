@@ -120,9 +120,13 @@ class SuiteTotals(NamedTuple):
 
     def __add__(self, other: SuiteTotals) -> SuiteTotals:  # type: ignore[override]
         return SuiteTotals(
-            self.schedules + other.schedules, self.commands + other.commands, self.faults + other.faults,
-            self.counts + other.counts, self.coverage + other.coverage, self.failure or other.failure,
-        )  # fmt: skip
+            self.schedules + other.schedules,
+            self.commands + other.commands,
+            self.faults + other.faults,
+            self.counts + other.counts,
+            self.coverage + other.coverage,
+            self.failure or other.failure,
+        )
 
 
 NOTHING = SuiteTotals(0, 0, 0, Counter(), NOT_COVERED, None)

@@ -61,16 +61,21 @@ def option_group(name: str, group: Any, *options: Callable[[Any], Any]) -> Calla
 
 def _date_option(flag: str, name: str, help_text: str) -> Callable[[Any], Any]:
     return click.option(
-        flag, name, type=DATE, callback=lambda _context, _option, time: time and time.date(), metavar="DATE",
+        flag,
+        name,
+        type=DATE,
+        callback=lambda _context, _option, time: time and time.date(),
+        metavar="DATE",
         help=help_text,
-    )  # fmt: skip
+    )
 
 
 scope_options = option_group(
-    "limits", ScopeOptions,
+    "limits",
+    ScopeOptions,
     _date_option("--from", "first", "Apply from this date (default in a running term: today)."),
     _date_option("--until", "last", "Apply only up to and including this date."),
     _date_option("--on", "day", "Apply only on this date."),
     click.option("--whole-term", "is_whole_term", is_flag=True, help="Apply to past meetings too."),
     click.option("--during", metavar="HOURS", help="Apply only at these weekly hours, such as 'Mo 12-13'."),
-)  # fmt: skip
+)

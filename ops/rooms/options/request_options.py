@@ -98,8 +98,11 @@ class RequestOptions(NamedTuple):
         if days.whole_term and days.first:
             raise click.UsageError("--whole-term cannot be combined with --from or --on")
         names = {
-            "PROGRAM": self.program, "--term": term, "--transaction-id": self.transaction_id, "--group": self.group,
-        }  # fmt: skip
+            "PROGRAM": self.program,
+            "--term": term,
+            "--transaction-id": self.transaction_id,
+            "--group": self.group,
+        }
         for name, text in names.items():
             if text is not None:
                 require_valid_name(name, text)
@@ -138,9 +141,15 @@ class RequestOptions(NamedTuple):
         )
         hours = () if dates else parse_hours_option(self.when, weeks, is_quiet=bool(days.first or days.last))
         requirements = Requirements(
-            seats=self.seats or 0, needs=self.needs, wishes=self.wishes, hours=hours, group=self.group or "",
-            weeks=weeks, dates=dates, details=parse_detail_options(self.details),
-        )  # fmt: skip
+            seats=self.seats or 0,
+            needs=self.needs,
+            wishes=self.wishes,
+            hours=hours,
+            group=self.group or "",
+            weeks=weeks,
+            dates=dates,
+            details=parse_detail_options(self.details),
+        )
         if days.first or days.last:
             with suppress(CommandExit):  # without a log on this machine, only the primary checks the days
                 calendar = _read_term_calendar(cluster, term)

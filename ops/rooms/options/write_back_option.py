@@ -20,9 +20,9 @@ from projections.rooms.history.store import RequestHistory
 
 _CONVERSIONS: Final = {
     "xlsx": "the copy is an XLSX file with only the values of the visible sheets; to keep formats and formulas, save "
-            "the original as XLSX",
+    "the original as XLSX",
     "utf-8": "the copy is encoded in UTF-8, because the file's encoding cannot hold the added text",
-}  # fmt: skip
+}
 
 
 class WriteBackOptions(NamedTuple):
@@ -57,14 +57,20 @@ def add_write_back_options(command: Command) -> Command:
         return command(*arguments, into=write_back_options, **options)
 
     file = click.option(
-        "--into", "path", type=click.Path(exists=True, dir_okay=False, path_type=Path), metavar="FILE",
+        "--into",
+        "path",
+        type=click.Path(exists=True, dir_okay=False, path_type=Path),
+        metavar="FILE",
         help="Print a copy of this import file with each row's room.",
-    )  # fmt: skip
+    )
     first_day = click.option(
-        "--from", "first_day", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE",
+        "--from",
+        "first_day",
+        type=click.DateTime(["%Y-%m-%d"]),
+        metavar="DATE",
         callback=lambda _context, _option, moment: moment and moment.date(),
         help="With --into: the first day of a term without dates.",
-    )  # fmt: skip
+    )
     wrapper: Any = update_wrapper(call_with_write_back_options, command)
     return file(columns_option(sheet_option(first_day(duration_option(wrapper)))))  # type: ignore[no-any-return]
 

@@ -318,9 +318,12 @@ class BulkSubmission:
                 if is_denied:
                     principal = self._principal_for_faculty(faculty_id)
                     command = CorrectPlacements(
-                        str(uuid4()), self._import_target.term, str(principal), ROW_MISSING,
+                        str(uuid4()),
+                        self._import_target.term,
+                        str(principal),
+                        ROW_MISSING,
                         dismisses=((faculty_id, transaction_id),),
-                    )  # fmt: skip
+                    )
                     answer = self._ask_primary(correction_request(command), principal, sockets)
                     if isinstance(answer, Res):
                         self.moves_refused = answer.reason or answer.status
@@ -441,9 +444,15 @@ class BulkSubmission:
                         for request in requests
                     ]
                     ask_in_order(
-                        batch, config.timing.answer_ms, sockets, self._credentials_for_faculty, self._max_in_flight, self._record_result,
-                        stops_on_signals=stops_on_signals, keeps_order=self._preserves_request_order,
-                    )  # fmt: skip
+                        batch,
+                        config.timing.answer_ms,
+                        sockets,
+                        self._credentials_for_faculty,
+                        self._max_in_flight,
+                        self._record_result,
+                        stops_on_signals=stops_on_signals,
+                        keeps_order=self._preserves_request_order,
+                    )
                     if any(request.request.transaction_id not in self.results for request in batch):
                         return
 
@@ -465,10 +474,15 @@ class BulkSubmission:
         request = self._original_requests.get(request.transaction_id, request)
         attribution = self._attribution_for_role(principals.program(request.faculty_id))
         return ProgramRequest(
-            request.program, request.classrooms, request.labs, self._import_target.term, request.transaction_id,
-            fit=requirements_to_send(request.fit, self._effective_date), planned=self._planned_rooms.get(request.transaction_id),
+            request.program,
+            request.classrooms,
+            request.labs,
+            self._import_target.term,
+            request.transaction_id,
+            fit=requirements_to_send(request.fit, self._effective_date),
+            planned=self._planned_rooms.get(request.transaction_id),
             attribution=attribution if any(attribution) else None,
-        )  # fmt: skip
+        )
 
     def _max_in_flight(self, request: concurrent_requests.RequestToSend) -> int:
         """Return how many requests may be in flight.

@@ -106,10 +106,13 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
         for meeting in _weekly_meetings(version, calendar):
             by_time[meeting.time].append(meeting)
         series = _continue_series(series, by_time, section.id, number)
-        versions.append([
-            event for time, each_series in series.items()
-            for event in _series_events(each_series, by_time[time], version, calendar, first, last)
-        ])  # fmt: skip
+        versions.append(
+            [
+                event
+                for time, each_series in series.items()
+                for event in _series_events(each_series, by_time[time], version, calendar, first, last)
+            ]
+        )
     return _filter_events_by_room(_current_and_cancelled_events(section, versions), term.rooms)
 
 
@@ -146,9 +149,11 @@ def _weeks_with_dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]
 
 
 def _continue_series(
-    previous_series: Mapping[TimeOfDay, _Series], by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]], prefix: str,
+    previous_series: Mapping[TimeOfDay, _Series],
+    by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]],
+    prefix: str,
     version: int,
-) -> dict[TimeOfDay, _Series]:  # fmt: skip
+) -> dict[TimeOfDay, _Series]:
     """Return the series of a section's next version. A new time of day takes over the UID of one that was dropped."""
     weekdays = {time: frozenset(meeting.weekday for meeting in same_time) for time, same_time in by_time.items()}
     continued = {time: previous_series[time] for time in by_time if time in previous_series}
@@ -174,9 +179,13 @@ def _continue_series(
 
 
 def _series_events(
-    series: _Series, same_time: Sequence[_WeeklyMeeting], version: SectionVersion, calendar: TermCalendar, first: date,
+    series: _Series,
+    same_time: Sequence[_WeeklyMeeting],
+    version: SectionVersion,
+    calendar: TermCalendar,
+    first: date,
     last: date,
-) -> Iterator[CalendarEvent]:  # fmt: skip
+) -> Iterator[CalendarEvent]:
     """Yield the series in its usual rooms, one for each weekday that is always elsewhere, and other moved dates."""
     time = None if version.is_all_week else same_time[0].time
     is_open_ended = not weeks_in(version.hours) and version.meetings == Times.of(version.hours)

@@ -111,9 +111,11 @@ class _EventWriter:
         rule = event.recurrence
         if rule is None:
             yield self._cached_time_properties(event.day, event.day, event.time)
-        elif event.time is None and not rule.excluded and len(rule.weekdays) == min(
-            len(DAYS), (rule.until - event.day).days + 1
-        ):  # fmt: skip
+        elif (
+            event.time is None
+            and not rule.excluded
+            and len(rule.weekdays) == min(len(DAYS), (rule.until - event.day).days + 1)
+        ):
             yield self._cached_time_properties(event.day, rule.until, None)  # every day in a row is one long event
         else:
             yield self._cached_time_properties(event.day, event.day, event.time)

@@ -66,9 +66,13 @@ class TermSections(NamedTuple):
 
 
 def select_sections(
-    history: RequestHistory, term: str, *, room: str | None = None, building: str | None = None,
+    history: RequestHistory,
+    term: str,
+    *,
+    room: str | None = None,
+    building: str | None = None,
     program: str | None = None,
-) -> TermSections:  # fmt: skip
+) -> TermSections:
     """Return a term's confirmed sections, and the released ones that have met, optionally filtered.
 
     A joined room stands for its parts. A closed term is shown in its final state.
@@ -85,9 +89,10 @@ def select_sections(
             if set(candidate.parts or (candidate.id,)) & set(rooms)
         ]
     sections = tuple(
-        _build_calendar_section(history, term_history, row) for row in _confirmed_rows(history, term_history, positions)
+        _build_calendar_section(history, term_history, row)
+        for row in _confirmed_rows(history, term_history, positions)
         if program is None or program in _program_names(history, row)
-    )  # fmt: skip
+    )
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 
 

@@ -25,9 +25,12 @@ class CorrectionBuilder:
     """
 
     def __init__(
-        self, history: RequestHistory, base: CorrectPlacements, scope: CorrectionScope = WHOLE_TERM,
+        self,
+        history: RequestHistory,
+        base: CorrectPlacements,
+        scope: CorrectionScope = WHOLE_TERM,
         seq: int | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.history, self.seq = history, history.seq if seq is None else seq
         term = history.terms.get(base.term)
         is_open = term is not None and term.opened_seq <= self.seq

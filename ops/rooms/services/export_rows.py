@@ -23,10 +23,14 @@ def meeting_export_row(meeting: Meeting) -> Mapping[str, Any]:
         "day": None if meeting.day is None else DAYS[meeting.day],
         "start": None if is_all_week else format_time_of_day(meeting.start),
         "end": None if is_all_week else format_time_of_day(meeting.end),
-        "room": meeting.room.id, "building": meeting.room.building,
-        "program": meeting.program, "group": meeting.group or None, "seats": meeting.seats or None,
-        "faculty": meeting.faculty, "weeks": ", ".join(week_texts(meeting.weeks)) or None,
-    }  # fmt: skip
+        "room": meeting.room.id,
+        "building": meeting.room.building,
+        "program": meeting.program,
+        "group": meeting.group or None,
+        "seats": meeting.seats or None,
+        "faculty": meeting.faculty,
+        "weeks": ", ".join(week_texts(meeting.weeks)) or None,
+    }
 
 
 def utilization_figures(utilization: Utilization) -> Sequence[float | None]:

@@ -87,9 +87,12 @@ class ImportReport:
     """
 
     def __init__(
-        self, parsed_file: RequestImport, preview: ListPreview | None, translate: Translations,
+        self,
+        parsed_file: RequestImport,
+        preview: ListPreview | None,
+        translate: Translations,
         submission: BulkSubmission | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._parsed_file, self._preview = parsed_file, preview
         self._translate, self._submission = translate, submission
         self.calendar = None if preview is None else preview.calendar
@@ -164,13 +167,24 @@ class ImportReport:
         has_problem = status not in (ACCEPTED, PENDING) or (status == ACCEPTED and not rooms)
         shortage = self._room_shortages.get(index) if has_problem else None
         return RowResult(
-            self._classify_row(first, latest, status), request.line, name, status, request, transaction_id, rooms, former_rooms,
-            changes, reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
-            list(self._row_notes(first, latest, status)), other_times_in_words(shortage, self._translate, self.calendar),
-            result, first.is_known and not first.former, self._booked_times(latest, result) if status == ACCEPTED else (),
+            self._classify_row(first, latest, status),
+            request.line,
+            name,
+            status,
+            request,
+            transaction_id,
+            rooms,
+            former_rooms,
+            changes,
+            reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
+            list(self._row_notes(first, latest, status)),
+            other_times_in_words(shortage, self._translate, self.calendar),
+            result,
+            first.is_known and not first.former,
+            self._booked_times(latest, result) if status == ACCEPTED else (),
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
             self._describe_room_problem(first, rooms) if status != PENDING else "",
-        )  # fmt: skip
+        )
 
     def _status_and_booking(
         self, latest: PreviewRow, result: Result | Res | None, former_rooms: Sequence[str]
@@ -275,16 +289,28 @@ class ImportReport:
         status = CANCELED if is_withdrawn else DENIED if booking.is_denied else ACCEPTED
         request = ImportedRequest(0, booking.transaction_id, booking.faculty_id, booking.program, 0, 0, booking.fit)
         return RowResult(
-            RowKind.MISSING, 0, section_name(booking.program, booking.fit), status, request, booking.transaction_id,
-            () if is_withdrawn else booking.rooms, booking.rooms,
-        )  # fmt: skip
+            RowKind.MISSING,
+            0,
+            section_name(booking.program, booking.fit),
+            status,
+            request,
+            booking.transaction_id,
+            () if is_withdrawn else booking.rooms,
+            booking.rooms,
+        )
 
     def _unreadable_row_result(self, row: SkippedRow) -> RowResult:
         bookings = self._bookings_of_unreadable_rows.get(unreadable_row_section(row), [])
         rooms = list(dict.fromkeys(room for booking in bookings for room in booking.rooms))
         remarks = [remark._replace(lines=(), sheet=None) for remark in row.why]
         return RowResult(
-            RowKind.UNCLEAR, row.row.line, f"{row.program} {row.group}".strip(), UNCLEAR, None,
-            bookings[0].transaction_id if bookings else None, rooms, rooms,
+            RowKind.UNCLEAR,
+            row.row.line,
+            f"{row.program} {row.group}".strip(),
+            UNCLEAR,
+            None,
+            bookings[0].transaction_id if bookings else None,
+            rooms,
+            rooms,
             reason="; ".join(diagnostics_in_words(remarks, self._translate)),
-        )  # fmt: skip
+        )

@@ -42,9 +42,14 @@ def ask_faculty(
     limit = AdaptiveTimeout(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
     with defer_interrupts():
         reply = ask(
-            principals.faculty(faculty_id), endpoint, requested, limit,
-            context=sockets, security=security, encoding=Encoding.JSON,
-        )  # fmt: skip
+            principals.faculty(faculty_id),
+            endpoint,
+            requested,
+            limit,
+            context=sockets,
+            security=security,
+            encoding=Encoding.JSON,
+        )
     if isinstance(reply, NoAnswer):
         return Res(reply.transaction_id, UNKNOWN, None, f"no response from {endpoint}"), reply.elapsed_us
     return reply.res, reply.elapsed_us

@@ -86,12 +86,20 @@ def dated_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: R
     """Return a meeting on one date as a table row, with the columns of a weekly one after `date` and `term`."""
     section = meeting.section
     return {
-        "date": str(meeting.day), "term": term, "day": DAYS[meeting.day.weekday()], "start": format_time_of_day(meeting.start),
-        "end": format_time_of_day(meeting.end), "room": meeting.room, "building": room and room.building, "program": section.program,
-        "group": section.fit.group or None, "seats": meeting.seats or None,
-        "faculty": history.faculties[section.faculty_id], "weeks": None,
+        "date": str(meeting.day),
+        "term": term,
+        "day": DAYS[meeting.day.weekday()],
+        "start": format_time_of_day(meeting.start),
+        "end": format_time_of_day(meeting.end),
+        "room": meeting.room,
+        "building": room and room.building,
+        "program": section.program,
+        "group": section.fit.group or None,
+        "seats": meeting.seats or None,
+        "faculty": history.faculties[section.faculty_id],
+        "weeks": None,
         **non_empty_fields(also="; ".join(section.fit.also), details=section.details),
-    }  # fmt: skip
+    }
 
 
 def date_footnotes(

@@ -90,10 +90,18 @@ def _parse_as_imported(
     """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
     first_day = options.first_day if requests.calendar is None else None
     read = partial(
-        read_requests, source, requests.term, faculties, columns=options.columns, sheets=options.sheets,
-        first_day=first_day, apart=options.apart, cross_listing=False, duration=options.duration,
+        read_requests,
+        source,
+        requests.term,
+        faculties,
+        columns=options.columns,
+        sheets=options.sheets,
+        first_day=first_day,
+        apart=options.apart,
+        cross_listing=False,
+        duration=options.duration,
         details=TermDetails(requests.calendar, time_zone=configured_zone()),
-    )  # fmt: skip
+    )
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_shared_names:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty

@@ -35,9 +35,15 @@ class Endpoint:
     """
 
     def __init__(
-        self, method: str, path: str, handler: Callable[..., Awaitable[object]], *, errors: Collection[int] = (),
-        media_types: Sequence[str] = (), is_public: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        method: str,
+        path: str,
+        handler: Callable[..., Awaitable[object]],
+        *,
+        errors: Collection[int] = (),
+        media_types: Sequence[str] = (),
+        is_public: bool = False,
+    ) -> None:
         self.method, self.path, self.handler = method, path, handler
         self.errors, self.media_types, self.is_public = errors, media_types, is_public
         hints = get_type_hints(handler)

@@ -36,8 +36,9 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
     # OpenAPI lists parameters one by one, so their Structs are not components.
     parameters = {
         kind: components.pop(schemas[kind]["$ref"].rpartition("/")[2])
-        for kind in {endpoint.parameters for endpoint in endpoints} if kind
-    }  # fmt: skip
+        for kind in {endpoint.parameters for endpoint in endpoints}
+        if kind
+    }
     paths: dict[str, Schema] = {}
     for endpoint in endpoints:
         operation = _build_operation(endpoint, schemas)
@@ -56,8 +57,10 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
 def _build_operation(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:
     summary, _, description = (inspect.getdoc(endpoint.handler) or "").partition("\n\n")
     operation: Schema = {
-        "operationId": endpoint.handler.__name__, "summary": summary, "responses": _response_schemas(endpoint, schemas),
-    }  # fmt: skip
+        "operationId": endpoint.handler.__name__,
+        "summary": summary,
+        "responses": _response_schemas(endpoint, schemas),
+    }
     if description:
         operation["description"] = description
     if endpoint.body:

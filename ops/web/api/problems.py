@@ -29,9 +29,14 @@ class ApiError(Exception):
     """Raised by a handler to respond with a problem document."""
 
     def __init__(
-        self, status: int, detail: str, *, code: str | None = None, field: str | None = None,
+        self,
+        status: int,
+        detail: str,
+        *,
+        code: str | None = None,
+        field: str | None = None,
         headers: Mapping[str, str] | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(detail)
         self.problem = Problem(HTTPStatus(status).phrase, status, detail, code, field)
         self._headers = headers

@@ -33,8 +33,14 @@ def token() -> None:
 
 @token.command()
 @click.argument("name")
-@click.option("--as", "principals", type=parse_principal, multiple=True, metavar="PRINCIPAL",
-              help="Act for this principal. May be repeated (default: auditor:local).")  # fmt: skip
+@click.option(
+    "--as",
+    "principals",
+    type=parse_principal,
+    multiple=True,
+    metavar="PRINCIPAL",
+    help="Act for this principal. May be repeated (default: auditor:local).",
+)
 @directory_option
 def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
     """Create a token and print it. It works at once and is shown only this time.
@@ -70,10 +76,14 @@ def list_tokens(directory: Path, output: str) -> None:
     rows = []
     for entry in _open_user_sessions(directory).grants.list_valid_grants(TOKEN):
         principals = list(map(str, entry.principals))
-        rows.append({
-            "name": entry.name, "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
-            "created": str(local_datetime(entry.created_us).date()), "created_by": entry.creator or None,
-        })  # fmt: skip
+        rows.append(
+            {
+                "name": entry.name,
+                "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
+                "created": str(local_datetime(entry.created_us).date()),
+                "created_by": entry.creator or None,
+            }
+        )
     print_rows(rows, ("name", "as", "created", "created_by"), output)
 
 

@@ -55,9 +55,17 @@ def build_app(chat_state: SharedChatState) -> WebApp:
 
     def render_sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:
         return render_template(
-            request, "sign_in.html", status, to="", typed=code, error=error, person=None, action=request.url.path,
-            how="chat.sign_in.how", link_command=None,
-        )  # fmt: skip
+            request,
+            "sign_in.html",
+            status,
+            to="",
+            typed=code,
+            error=error,
+            person=None,
+            action=request.url.path,
+            how="chat.sign_in.how",
+            link_command=None,
+        )
 
     async def show_chat_page(request: Request) -> Response:
         principal = authenticated_principal(request)

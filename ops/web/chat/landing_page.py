@@ -47,9 +47,16 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     def render_people_page(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
         matches = search_people(query)
         return render_template(
-            request, "chat/people.html", typed=query, links=links, count=len(matches), people=matches[:SHOWN_MAX],
-            own=people.principals_for_proxy_user(current_user(request)), is_operator=True, page_path=chat_page_path,
-        )  # fmt: skip
+            request,
+            "chat/people.html",
+            typed=query,
+            links=links,
+            count=len(matches),
+            people=matches[:SHOWN_MAX],
+            own=people.principals_for_proxy_user(current_user(request)),
+            is_operator=True,
+            page_path=chat_page_path,
+        )
 
     def create_sign_in_link(request: Request, person: Principal) -> str:
         """Create a sign-in link with the host name that the operator's browser used, and add it to the audit trail."""

@@ -40,14 +40,27 @@ from projections.rooms.upcast import record_of
 VIOLATIONS_MAX = 1_000
 """The check stops after this many violations."""
 
-_TRANSACTION_EVENTS = frozenset({
-    events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.Expired, events.Released,
-    events.Reinstated,
-})  # fmt: skip
-_FACULTY_EVENTS = frozenset({
-    events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.FacultyRegistered,
-    events.ProgramRegistered,
-})  # fmt: skip
+_TRANSACTION_EVENTS = frozenset(
+    {
+        events.Reserved,
+        events.Denied,
+        events.Confirmed,
+        events.Rejected,
+        events.Expired,
+        events.Released,
+        events.Reinstated,
+    }
+)
+_FACULTY_EVENTS = frozenset(
+    {
+        events.Reserved,
+        events.Denied,
+        events.Confirmed,
+        events.Rejected,
+        events.FacultyRegistered,
+        events.ProgramRegistered,
+    }
+)
 """Events whose actor must be the faculty that they name."""
 
 _DATE_KEEPING_VERSIONS = {"Reserved": 6, "Denied": 6, "Released": 2, "Corrected": 3}
@@ -563,9 +576,16 @@ class RoomsChecker:
         rooms = tuple(map(catalog.order.__getitem__, positions))
         labs_from, mobile_from = len(reserved_event.classrooms), len(positions) - len(reserved_event.mobile)
         allocation = _Allocation(
-            term.number, rooms[:labs_from], rooms[labs_from:mobile_from], rooms[mobile_from:], deadline_us,
-            _slots_of(reserved_event.hours), _weeks_of(reserved_event.weeks), request, len(rooms),
-        )  # fmt: skip
+            term.number,
+            rooms[:labs_from],
+            rooms[labs_from:mobile_from],
+            rooms[mobile_from:],
+            deadline_us,
+            _slots_of(reserved_event.hours),
+            _weeks_of(reserved_event.weeks),
+            request,
+            len(rooms),
+        )
         self._occupy(term, transaction, allocation)
         if term.dated is not None:
             term.dated.add(transaction, allocation.booking())

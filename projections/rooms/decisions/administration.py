@@ -35,10 +35,12 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     if outcome is None or outcome.ending != outcomes.CONFIRMED:
         return ReadResult(
             Result(
-                command.transaction_id, commands.INVALID, commands.UNKNOWN_TRANSACTION,
+                command.transaction_id,
+                commands.INVALID,
+                commands.UNKNOWN_TRANSACTION,
                 "no confirmed allocation with this id is known",
             )
-        )  # fmt: skip
+        )
     reply = Result(command.transaction_id, commands.CANCELED, commands.RELEASED, "the rooms were given back")
     if outcome.released_seq:
         return ReadResult(reply, outcome.released_seq)

@@ -75,9 +75,11 @@ def decide_correction(state: WriteModel, settings: DecisionSettings, command: Co
         return ReadResult(TermChangeResult(transaction_id, term.name, changes), previous.seq)
     open_term = state.terms.get(name)
     if open_term is None:
-        code, problem = (commands.TERM_CLOSED, "is closed") if name in state.closed_terms else (
-            commands.UNKNOWN_TERM, "is not open"
-        )  # fmt: skip
+        code, problem = (
+            (commands.TERM_CLOSED, "is closed")
+            if name in state.closed_terms
+            else (commands.UNKNOWN_TERM, "is not open")
+        )
         return ReadResult(invalid_result(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
         event = _Correction(state, open_term, command).build_event()
@@ -156,8 +158,9 @@ class _Correction:
             raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps))
         amendments = tuple(
             events.Amended.from_difference(section.key, section.stored.fit, section.fit)
-            for section in requested_changes.sections.values() if section.fit != section.stored.fit
-        )  # fmt: skip
+            for section in requested_changes.sections.values()
+            if section.fit != section.stored.fit
+        )
         event = event._replace(
             changes=tuple(self._stored_moves()), amendments=amendments, dismissed=self._dismissed_denials()
         )

@@ -346,9 +346,10 @@ class RequestedChanges:
             return
         rooms = [(placement.times, placement.as_lab) for placement in section.unmoved_placements()]
         rooms += [
-            (step.move.times, step.move.as_lab) for step in section.steps
+            (step.move.times, step.move.as_lab)
+            for step in section.steps
             if step.move.room is not None and (step.is_open or step.move.to is not None)
-        ]  # fmt: skip
+        ]
         classrooms = len(section.stored.classrooms)
         levels = times_by_overlap_count(placed_times for placed_times, _ in rooms)
         classroom_levels = times_by_overlap_count(placed_times for placed_times, as_lab in rooms if not as_lab)

@@ -130,9 +130,10 @@ def guess_renamed_rooms(
     renames: dict[str, str] = {}
     for old_room in (removed_rooms[name] for name in rooms if name in removed_rooms and name not in known):
         candidates = [
-            name for name, room in unmatched_rooms.items()
+            name
+            for name, room in unmatched_rooms.items()
             if room.kind == old_room.kind and (room.building == old_room.building or old_room.building not in buildings)
-        ]  # fmt: skip
+        ]
         is_only_change = len(candidates) == len(removed_rooms) - len(known) == 1
         matches = candidates if is_only_change else [name for name in candidates if _are_alike(old_room.id, name)]
         if matches:

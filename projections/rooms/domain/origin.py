@@ -89,9 +89,13 @@ class Origin(NamedTuple):
         get = texts.get
         try:
             times = _parse_times(
-                get("hours", ""), get("weeks", ""), get("series", ""), get("first", ""), get("last", ""),
+                get("hours", ""),
+                get("weeks", ""),
+                get("series", ""),
+                get("first", ""),
+                get("last", ""),
                 get("dates", ""),
-            )  # fmt: skip
+            )
             return Origin(
                 times,
                 int(texts["seats"]),

@@ -271,8 +271,9 @@ class TermRoomHistory:
         old_closures = self.closures_at(seq)
         self.closure_changes += [
             ClosureChange(seq, room, times, scopes[room], closes=times.overlaps(scopes[room]))
-            for room, times in closures.items() if times != old_closures.get(room, NEVER)
-        ]  # fmt: skip
+            for room, times in closures.items()
+            if times != old_closures.get(room, NEVER)
+        ]
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
         self.close(seq, closed_mask, sum(1 << room for room in closures) ^ closed_mask)
 

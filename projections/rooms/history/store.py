@@ -444,10 +444,12 @@ class RequestHistory:
                 )
                 for row, versions in self.versions.items()
             ),
-            tuple(self.moves), tuple(self.epochs), tuple(self._deadline_extensions),
+            tuple(self.moves),
+            tuple(self.epochs),
+            tuple(self._deadline_extensions),
             *([later_fields] if any(later_fields) or self.directory.is_active else ()),
             *([self.directory.to_plain()] if self.directory.is_active else ()),
-        )  # fmt: skip
+        )
 
     def restore(self, plain: Any) -> None:
         """Restore the state from the output of `to_plain`."""

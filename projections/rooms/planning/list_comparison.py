@@ -113,9 +113,14 @@ class ListComparison:
     """
 
     def __init__(
-        self, requests: Sequence[ImportedRequest], state: WriteModel, term: Term, outcomes: Outcomes,
-        options: ImportOptions, context: ListContext,
-    ) -> None:  # fmt: skip
+        self,
+        requests: Sequence[ImportedRequest],
+        state: WriteModel,
+        term: Term,
+        outcomes: Outcomes,
+        options: ImportOptions,
+        context: ListContext,
+    ) -> None:
         self._options, self._context, self._state, self._term = options, context, state, term
         self._is_term_over = is_term_over(term.calendar, options.since)
         replaces = bool(options.replaces)
@@ -171,9 +176,15 @@ class ListComparison:
             if (requirements := request.fit) is not None and requirements.hours:
                 # The requests of an earlier preview have their rows' values in their origin.
                 origin = Origin.from_stored(requirements.origin) or Origin(
-                    *Origin.of(requirements)[:4], request.members, self._options.list_name, _shorten_row_id(request.row_id), (),
-                    has_classes and is_short_event(requirements), "", request.room if request.keeps_room else "",
-                )  # fmt: skip
+                    *Origin.of(requirements)[:4],
+                    request.members,
+                    self._options.list_name,
+                    _shorten_row_id(request.row_id),
+                    (),
+                    has_classes and is_short_event(requirements),
+                    "",
+                    request.room if request.keeps_room else "",
+                )
                 yield ListRow(index, request, request.names, origin)
 
     def _compare_untimed(self, request: ImportedRequest) -> RowComparison:
@@ -322,9 +333,13 @@ class ListComparison:
         return RowComparison(row.request, booking, former=left_over, corrections=corrections, postponed=postponed)
 
     def _change_booking(
-        self, row: ListRow, booking: TermBooking, imported: Sequence[str], applied: Sequence[str],
+        self,
+        row: ListRow,
+        booking: TermBooking,
+        imported: Sequence[str],
+        applied: Sequence[str],
         changes: Sequence[FieldChange],
-    ) -> RowComparison:  # fmt: skip
+    ) -> RowComparison:
         """Give a booking the `applied` fields of its row, and record the `imported` ones in its origin."""
         merger = self._merger
         origin = merger.merged_origin(row, booking, imported)
@@ -350,16 +365,24 @@ class ListComparison:
         return RowComparison(request, former=[booking], changes=changes)
 
     def _change_with_room(
-        self, row: ListRow, booking: TermBooking, imported: Sequence[str], applied: Sequence[str],
+        self,
+        row: ListRow,
+        booking: TermBooking,
+        imported: Sequence[str],
+        applied: Sequence[str],
         changes: Sequence[FieldChange],
-    ) -> RowComparison:  # fmt: skip
+    ) -> RowComparison:
         """Apply the other fields first, because the new room may be free only at the new times."""
         origin = self._merger.merged_origin(row, booking, imported)
         amendment = self._merger.amendment(row, booking, applied, origin._replace(room=booking.origin.room))
         return RowComparison(
-            row.request, booking, amendment if imported != [ROOM] else None, [booking], changes,
+            row.request,
+            booking,
+            amendment if imported != [ROOM] else None,
+            [booking],
+            changes,
             room_amendment=Amendment(*booking.request.key, origin=origin.to_stored()),
-        )  # fmt: skip
+        )
 
     def _compare_ended(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""

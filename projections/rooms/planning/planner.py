@@ -106,9 +106,13 @@ class _Planner:
     """Runs the searches with and without the constraint of list order."""
 
     def __init__(
-        self, term: Term, sections: Sequence[Section], movable: Sequence[MovableAllocation], ignore_order: bool,
+        self,
+        term: Term,
+        sections: Sequence[Section],
+        movable: Sequence[MovableAllocation],
+        ignore_order: bool,
         reporter: _ProgressReporter,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._term, self._sections, self._movable_allocations = term, sections, movable
         self._ignore_order, self._reporter = ignore_order, reporter
         self._problem = PlanningProblem(TermRooms(term), sections, ())

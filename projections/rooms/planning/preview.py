@@ -119,10 +119,15 @@ class ImportPreview:
                 for row, earlier_row in zip(rows, earlier.rows, strict=True)
             ]
         preview = ListPreview(
-            rows, options, (), calendar=open_term.calendar, missing=list(map(preparer.describe_unpaired, comparison.missing)),
+            rows,
+            options,
+            (),
+            calendar=open_term.calendar,
+            missing=list(map(preparer.describe_unpaired, comparison.missing)),
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
-            unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear], seq=self._seq,
-        )  # fmt: skip
+            unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
+            seq=self._seq,
+        )
         room_counts = self._rooms_allocated(open_term, outcomes)
         for booking in preview.withdrawn_bookings:
             dry_run.release(booking.transaction_id, booking.faculty_id)

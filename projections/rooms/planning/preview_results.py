@@ -33,9 +33,16 @@ class UnpairedBooking(NamedTuple):
 
 
 @added_fields(
-    "seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times", "other_lists",
+    "seq",
+    "changes",
+    "conflict",
+    "corrections",
+    "postponed",
+    "hand_bookings",
+    "times",
+    "other_lists",
     later=[("effects", "exceptions", "is_room_unsuitable", "has_other_room")],
-)  # fmt: skip
+)
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 

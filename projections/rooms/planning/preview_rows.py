@@ -48,11 +48,17 @@ class RowPreparer:
             return self._row_for_booking(comparison, booking)
         self._dry_run.program_id(request.faculty_id, request.program)
         row = PreviewRow(
-            request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].similar_names(request.program),
-            former=self._superseded_allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
+            request,
+            _NO_RESULT,
+            False,
+            0,
+            self._dry_run.names[request.faculty_id].similar_names(request.program),
+            former=self._superseded_allocations(comparison.former),
+            changes=comparison.changes,
+            conflict=comparison.conflict,
             hand_bookings=self._superseded_allocations(comparison.hand_bookings),
             other_lists=self._superseded_allocations(comparison.other_lists),
-        )  # fmt: skip
+        )
         if comparison.conflict is not None:
             return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)
         if not (request.fit or ANY).hours:
@@ -72,9 +78,13 @@ class RowPreparer:
     def describe_unpaired(self, booking: TermBooking) -> UnpairedBooking:
         request, rooms = booking.request, booking.rooms(self._term, self._options.since)
         return UnpairedBooking(
-            request.transaction_id, request.faculty_id, request.program, booking.outcome.fit, rooms,
+            request.transaction_id,
+            request.faculty_id,
+            request.program,
+            booking.outcome.fit,
+            rooms,
             not booking.is_active,
-        )  # fmt: skip
+        )
 
     def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
         return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])
@@ -95,13 +105,23 @@ class RowPreparer:
         result = self._dry_run.stored_result(original, outcome)
         has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
         return PreviewRow(
-            _with_dates(row, row.fit, self._term.calendar), result, not is_amended, 0, (),
-            former=self._superseded_allocations(comparison.former), is_released=booking.is_released, original=original,
-            is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
-            seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
-            corrections=comparison.corrections, postponed=comparison.postponed,
+            _with_dates(row, row.fit, self._term.calendar),
+            result,
+            not is_amended,
+            0,
+            (),
+            former=self._superseded_allocations(comparison.former),
+            is_released=booking.is_released,
+            original=original,
+            is_amended=is_amended,
+            has_other_features=self._has_other_features(row, booking),
+            seq=0 if is_amended else outcome.seq,
+            changes=comparison.changes,
+            conflict=comparison.conflict,
+            corrections=comparison.corrections,
+            postponed=comparison.postponed,
             has_other_room=has_other_room and booking.is_active,
-        )  # fmt: skip
+        )
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
         requirements, current = row.fit or ANY, booking.outcome.fit
@@ -121,9 +141,12 @@ class RowPreparer:
         request, latest = row.wish, None
         while (outcome := self._dry_run.outcome(request)) is not None:
             latest = row._replace(
-                wish=request, result=self._dry_run.stored_result(request, outcome), is_known=True,
-                is_released=bool(outcome.released_seq), seq=outcome.seq,
-            )  # fmt: skip
+                wish=request,
+                result=self._dry_run.stored_result(request, outcome),
+                is_known=True,
+                is_released=bool(outcome.released_seq),
+                seq=outcome.seq,
+            )
             if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn_seqs:
                 return latest
             if outcome.seq in self._withdrawn_seqs:

@@ -68,9 +68,14 @@ class RowPairing:
     """
 
     def __init__(
-        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], list_name: str, is_unchanged: _Test,
-        has_values: _Test, may_change: _Test,
-    ) -> None:  # fmt: skip
+        self,
+        rows: Sequence[ListRow],
+        bookings: Sequence[TermBooking],
+        list_name: str,
+        is_unchanged: _Test,
+        has_values: _Test,
+        may_change: _Test,
+    ) -> None:
         self._rows, self._bookings, self._list_name = rows, bookings, list_name
         self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
         self.faculty_ids = {row.request.faculty_id for row in rows}

@@ -144,9 +144,14 @@ def _build_bookings(
     for key, outcome in outcomes:
         original = state.original_requirements(key, outcome)
         request = ImportedRequest(
-            0, transaction_id_of(key[1]), key[0], state.programs[key[0], outcome.program_id],
-            outcome.asked_classrooms, outcome.asked_labs, original if any(original) else None,
-        )  # fmt: skip
+            0,
+            transaction_id_of(key[1]),
+            key[0],
+            state.programs[key[0], outcome.program_id],
+            outcome.asked_classrooms,
+            outcome.asked_labs,
+            original if any(original) else None,
+        )
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
             names = (origin.name, *original.also) if origin.name else request.names
             bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))

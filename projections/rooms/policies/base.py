@@ -94,9 +94,8 @@ def _lowest_positions(room_mask: int, count: int, base: int) -> tuple[int, ...]:
 WHOLE_THEN_MOBILE: Final = "whole-then-mobile/1"
 
 POLICIES: Final[dict[str, Policy]] = {
-    policy.name: policy
-    for policy in (Policy(1, WHOLE_THEN_MOBILE, choose_with_mobile_labs),)
-}  # fmt: skip
+    policy.name: policy for policy in (Policy(1, WHOLE_THEN_MOBILE, choose_with_mobile_labs),)
+}
 
 BEST_FIT: Final = "best-fit/1"
 """The name of the policy for requests with requirements (`projections.rooms.policies.best_fit`)."""
@@ -105,8 +104,10 @@ PLANNED: Final = 3
 """The number of the policy for requests that get their planned room (`projections.rooms.policies.planned`)."""
 
 POLICY_NAMES: Final[dict[int, str]] = {
-    **{policy.number: policy.name for policy in POLICIES.values()}, 2: BEST_FIT, PLANNED: "planned/1",
-}  # fmt: skip
+    **{policy.number: policy.name for policy in POLICIES.values()},
+    2: BEST_FIT,
+    PLANNED: "planned/1",
+}
 
 
 def apply_room_moves(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | None]) -> RoomSelection:

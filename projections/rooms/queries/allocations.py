@@ -465,9 +465,16 @@ class AllocationHistory:
         catalog = history.terms[history.term_of(row)].catalog
         classrooms, labs, mobile_labs = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
-            self._build_allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,
-            confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
-        )  # fmt: skip
+            self._build_allocation(row),
+            classrooms=classrooms,
+            labs=labs,
+            mobile=mobile_labs,
+            corrected=None,
+            confirmed=history.ts_us(seq),
+            epoch=history.epoch(seq),
+            seq=seq,
+            hash=history.hash_of(seq).hex(),
+        )
         if seq != history.answered[row]:
             period.person = person_of_event(history, seq)
         last_seq = history.seq if end_seq is None else end_seq

@@ -23,9 +23,13 @@ class EventFilter:
     """
 
     def __init__(
-        self, history: RequestHistory, *, room: str | None = None, day: date | None = None,
+        self,
+        history: RequestHistory,
+        *,
+        room: str | None = None,
+        day: date | None = None,
         faculty_id: int | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._history, self._room, self._day, self._faculty_id = history, room, day, faculty_id
         self._includes_day = cache(self._times_include_day)
         self._positions: dict[str, set[int]] = {}

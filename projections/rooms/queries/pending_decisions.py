@@ -214,10 +214,7 @@ def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterat
     if first_denial < 0:
         return iter(())
     rows = [row for row in history.rows_of_term(term) if row >= first_denial]
-    denied_names = {
-        fold_for_search(names_of_row(history, row)[0])
-        for row in rows if history.result[row] == _DENIED
-    }  # fmt: skip
+    denied_names = {fold_for_search(names_of_row(history, row)[0]) for row in rows if history.result[row] == _DENIED}
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
     programs = {key for key, name in history.programs.items() if fold_for_search(name) in prefixes}
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in programs}
@@ -292,9 +289,10 @@ def _over_capacity_section(
     for room in sorted(section.over_capacity, key=lambda candidate: candidate.seats):
         dated_times = dates_by_room[room.id]
         too_large = [
-            (seats, times) for seats, times in times_by_enrollment(section.fit, dated_times.stored, dated_times.calendar)
+            (seats, times)
+            for seats, times in times_by_enrollment(section.fit, dated_times.stored, dated_times.calendar)
             if seats > room.seats and dated_times._replace(stored=times).times.overlaps(remaining_times)
-        ]  # fmt: skip
+        ]
         if too_large:
             break
     else:

@@ -294,9 +294,7 @@ class PlacementQuery:
     @cached_property
     def _corrected_sections(self) -> Sequence[PlacedSection]:
         history = self._history
-        return self._confirmed_sections(
-            2 * row for row in history.versions if history.term_of(row) == self._term.name
-        )
+        return self._confirmed_sections(2 * row for row in history.versions if history.term_of(row) == self._term.name)
 
     def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:
         history, seq = self._history, self._seq
@@ -317,9 +315,10 @@ class PlacementQuery:
             RoomPlacement(rooms[room].id, DatedTimes(times, hours, self.calendar)) for room, times, _ in placements
         ]
         too_small = [
-            rooms[room] for (room, times, _), (_, dated_times) in zip(placements, room_placements, strict=True)
+            rooms[room]
+            for (room, times, _), (_, dated_times) in zip(placements, room_placements, strict=True)
             if 0 < rooms[room].seats < seats_during(requirements, times, self.calendar) and dated_times.times
-        ]  # fmt: skip
+        ]
         return PlacedSection(
             request=history.decided[row],
             transaction_id=history.transaction_id(row),

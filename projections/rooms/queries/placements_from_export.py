@@ -62,10 +62,17 @@ class ExportedPlacements:
     @staticmethod
     def needs_placements(body: _Body, active: _Active) -> bool:
         """Return whether a correction does more than replace rooms for all meetings."""
-        return "at" in body or "amendments" in body or any(
-            change["room"] is None or "hours" in change or "weeks" in change or active[_transaction_key(change)].placements
-            for change in body["changes"]
-        )  # fmt: skip
+        return (
+            "at" in body
+            or "amendments" in body
+            or any(
+                change["room"] is None
+                or "hours" in change
+                or "weeks" in change
+                or active[_transaction_key(change)].placements
+                for change in body["changes"]
+            )
+        )
 
     def correct(self, body: _Body, active: _Active, ts_us: int) -> None:
         ids = list(self._room_kinds)

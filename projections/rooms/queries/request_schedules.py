@@ -124,9 +124,13 @@ def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
 
 
 def bookings_of(
-    history: RequestHistory, term: str, rooms: Collection[str] | None = None, *,
-    today: date | None = None, with_past: bool = False,
-) -> Mapping[str, Sequence[Booking]]:  # fmt: skip
+    history: RequestHistory,
+    term: str,
+    rooms: Collection[str] | None = None,
+    *,
+    today: date | None = None,
+    with_past: bool = False,
+) -> Mapping[str, Sequence[Booking]]:
     """Return the bookings and proposals of each occupied single room in weekly order; for a closed term, its last.
 
     `rooms` limits the result to these rooms, and `today` to that day onward (see `queries.upcoming`). `with_past` adds

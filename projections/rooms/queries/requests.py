@@ -149,8 +149,9 @@ class RequestQuery:
         history = self._history
         return {
             (history.requester_of(row).faculty_id, transaction_id): history.decided[row]
-            for transaction_id, rows in history.rows_by_id(transaction_ids).items() for row in reversed(rows)
-        }  # fmt: skip
+            for transaction_id, rows in history.rows_by_id(transaction_ids).items()
+            for row in reversed(rows)
+        }
 
     def search(
         self,
@@ -190,9 +191,13 @@ class RequestQuery:
         return lambda row: contains(history.asker[row], history.wish[row])
 
     def _matching_rows(
-        self, rows: int, faculty_ids: Collection[int] | None, program: str | None, term: str | None,
+        self,
+        rows: int,
+        faculty_ids: Collection[int] | None,
+        program: str | None,
+        term: str | None,
         results: Collection[str] | None,
-    ) -> Iterator[int]:  # fmt: skip
+    ) -> Iterator[int]:
         history, search_text = self._history, fold_for_search(program or "")
         codes = {code for code, result in enumerate(RESULTS) if results is None or result in results}
 

@@ -262,11 +262,15 @@ class RoomStatusQuery:
         mobile_count = sum(state.mobile for state in rooms)
         return {
             kind: RoomCounts(
-                states[kind, FREE], states[kind, HELD], states[kind, TAKEN], states[kind, CLOSED],
-                mobile_count if kind == CLASSROOM else 0, states[kind, SHARED],
+                states[kind, FREE],
+                states[kind, HELD],
+                states[kind, TAKEN],
+                states[kind, CLOSED],
+                mobile_count if kind == CLASSROOM else 0,
+                states[kind, SHARED],
             )
             for kind in KINDS
-        }  # fmt: skip
+        }
 
     def closing_event(self, term: str, room: str) -> int | None:
         """Return the event that closed a room, or None if it is not closed. Raise KeyError for an unknown term."""

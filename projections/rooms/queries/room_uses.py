@@ -50,9 +50,14 @@ def occupant_times(
 
 
 def occupants(
-    history: RequestHistory, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None, *,
-    today: date | None = None, with_past: bool = False,
-) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:  # fmt: skip
+    history: RequestHistory,
+    term: TermRoomHistory,
+    seq: int,
+    rooms: Collection[str] | None = None,
+    *,
+    today: date | None = None,
+    with_past: bool = False,
+) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
     """Yield `RequestHistory.room_occupants` with their times, and with `with_past` also `past_occupants`."""
     calendar = term.calendar_at(seq)
     for holder in history.room_occupants(term, seq, rooms):

@@ -74,10 +74,16 @@ class Meeting(NamedTuple):
 
 
 def weekly_timetable(
-    chronicle: RequestHistory, term: str, seq: int | None = None, *,
-    room: str | None = None, building: str | None = None, program: str | None = None,
-    today: date | None = None, with_past: bool = False,
-) -> Sequence[Meeting]:  # fmt: skip
+    chronicle: RequestHistory,
+    term: str,
+    seq: int | None = None,
+    *,
+    room: str | None = None,
+    building: str | None = None,
+    program: str | None = None,
+    today: date | None = None,
+    with_past: bool = False,
+) -> Sequence[Meeting]:
     """Return a term's meetings by day and time, optionally filtered by room, building or registered program name.
 
     The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
@@ -112,9 +118,10 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
     term_parameters = dict(history.wishes.parameters_of_term(term))
     cross_listed_indexes = {
-        number for number, parameters in term_parameters.items()
+        number
+        for number, parameters in term_parameters.items()
         if parameters.fit and (names := parameters.fit.further_names) and is_listed_under(program, names)
-    }  # fmt: skip
+    }
     return {
         number
         for number, requester_index, parameters_index in zip(history.decided, history.asker, history.wish, strict=True)

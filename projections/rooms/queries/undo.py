@@ -270,9 +270,12 @@ def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int
 
 
 def _check_rooms(
-    history: RequestHistory, term: TermRoomHistory, seq: int, reversals: Mapping[int, _Reversal],
+    history: RequestHistory,
+    term: TermRoomHistory,
+    seq: int,
+    reversals: Mapping[int, _Reversal],
     closures: Mapping[int, Times],
-) -> None:  # fmt: skip
+) -> None:
     """Raise UndoRefused if a room that undo needs has since been removed, closed or given to another request."""
     catalog, calendar = term.catalog, term.calendar_at(history.seq)
     needed_rooms: list[tuple[int, Times, Hours | None]] = [

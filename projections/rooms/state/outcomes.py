@@ -113,9 +113,17 @@ def pack_corrected(kept: TransactionOutcome, rooms: RoomSelection) -> bytes:
 def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
     """Serialize the outcome of a confirmed transaction."""
     fields = (
-        CONFIRMED, seq, reserved.program_id, reserved.term, reserved.asked_classrooms, reserved.asked_labs,
-        reserved.partial, reserved.classrooms, reserved.labs, reserved.mobile,
-    )  # fmt: skip
+        CONFIRMED,
+        seq,
+        reserved.program_id,
+        reserved.term,
+        reserved.asked_classrooms,
+        reserved.asked_labs,
+        reserved.partial,
+        reserved.classrooms,
+        reserved.labs,
+        reserved.mobile,
+    )
     requirements = recorded_requirements_of(reserved)
     if requirements is None:
         data: bytes = _pack(fields)

@@ -531,8 +531,18 @@ class Term:
         closed_field = (self.closed.to_bytes(size, "big"),) if self.is_listed or self.closed else ()
         timetable_field = (self.timetable.to_plain(size),) if self.timetable.rooms else ()
         return (
-            self.number, self.name, self.catalog.catalog_id,
-            self.held.to_bytes(size, "big"), self.confirmed.to_bytes(size, "big"),
-            self.held_classrooms, self.held_labs, self.confirmed_classrooms, self.confirmed_labs, self.mobile,
-            tuple(sorted(self.alerts)), *closed_field, *timetable_field, *self.dates_to_plain(),
-        )  # fmt: skip
+            self.number,
+            self.name,
+            self.catalog.catalog_id,
+            self.held.to_bytes(size, "big"),
+            self.confirmed.to_bytes(size, "big"),
+            self.held_classrooms,
+            self.held_labs,
+            self.confirmed_classrooms,
+            self.confirmed_labs,
+            self.mobile,
+            tuple(sorted(self.alerts)),
+            *closed_field,
+            *timetable_field,
+            *self.dates_to_plain(),
+        )

@@ -203,5 +203,7 @@ class Timetable:
         """
         return tuple(
             (week.bit_length() * SLOTS_A_WEEK + slot, rooms.to_bytes(size, "big"))
-            for week, by_slot in sorted(self._rooms_by_week_and_slot.items()) for slot, rooms in sorted(by_slot.items()) if rooms
-        )  # fmt: skip
+            for week, by_slot in sorted(self._rooms_by_week_and_slot.items())
+            for slot, rooms in sorted(by_slot.items())
+            if rooms
+        )

@@ -15,9 +15,12 @@ CALLS_MAX = 200
 url, term = sys.argv[1:]
 body = SectionList(sections=[Section(**row) for row in json.load(sys.stdin)])
 client = AuthenticatedClient(
-    url, os.environ["TOKEN"], timeout=httpx.Timeout(30), raise_on_unexpected_status=True,
+    url,
+    os.environ["TOKEN"],
+    timeout=httpx.Timeout(30),
+    raise_on_unexpected_status=True,
     httpx_args={"trust_env": False},
-)  # fmt: skip
+)
 for calls in range(1, CALLS_MAX + 1):
     try:
         response = import_sections.sync_detailed(term, client=client, body=body)

@@ -35,10 +35,19 @@ Turn = Callable[[Plan], Measurement]
 
 @click.command(help=__doc__)
 @against_option
-@click.option("--python", type=click.Path(exists=True, dir_okay=False),
-              help="Another build of this Python version, to run everything with.")  # fmt: skip
-@click.option("--workload", "workloads", type=click.Choice(WORKLOADS), multiple=True, default=WORKLOADS,
-              help="sections is the real job; counts asks for seven classrooms and two labs.")  # fmt: skip
+@click.option(
+    "--python",
+    type=click.Path(exists=True, dir_okay=False),
+    help="Another build of this Python version, to run everything with.",
+)
+@click.option(
+    "--workload",
+    "workloads",
+    type=click.Choice(WORKLOADS),
+    multiple=True,
+    default=WORKLOADS,
+    help="sections is the real job; counts asks for seven classrooms and two labs.",
+)
 @click.option("--postgresql/--no-postgresql", default=True, show_default=True)
 @click.option("--rounds", type=click.IntRange(1), default=5, show_default=True)
 @click.option("--requests", type=click.IntRange(1), default=10_000, show_default=True, help="Measured in each turn.")

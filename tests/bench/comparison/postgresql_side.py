@@ -129,10 +129,17 @@ SELECT pg_advisory_xact_lock_shared(1);
         encoding="utf-8",
     )
     command = [
-        str(database.programs / "pgbench"), "--no-vacuum", "--log", f"--file={script}", f"--protocol={protocol}",
-        f"--client={clients}", f"--transactions={warm_up_steps + 1 + len(numbers) // clients}", "--max-tries=10",
-        f"--define=step={-warm_up_steps}", database.address,
-    ]  # fmt: skip
+        str(database.programs / "pgbench"),
+        "--no-vacuum",
+        "--log",
+        f"--file={script}",
+        f"--protocol={protocol}",
+        f"--client={clients}",
+        f"--transactions={warm_up_steps + 1 + len(numbers) // clients}",
+        "--max-tries=10",
+        f"--define=step={-warm_up_steps}",
+        database.address,
+    ]
     with _session(database) as session:
         assert session.stdin is not None and session.stdout is not None
         print("SELECT pg_advisory_lock(1);", file=session.stdin, flush=True)

@@ -25,10 +25,12 @@ from tests.unit.rooms.driver import Driver
 
 OPERATOR = "operator:ana"
 FACULTY = 1
-CATALOG = Catalog.in_given_order([
-    Room(room, "lab" if room in LABS else "classroom", room[0], seats, parts=("A1", "A2") if "+" in room else ())
-    for room, seats in SEATS.items()
-])  # fmt: skip
+CATALOG = Catalog.in_given_order(
+    [
+        Room(room, "lab" if room in LABS else "classroom", room[0], seats, parts=("A1", "A2") if "+" in room else ())
+        for room, seats in SEATS.items()
+    ]
+)
 WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 CONFIGURED_DATES = {"configured": TermCalendar(date(2026, 9, 7), date(2026, 10, 2))}
 
@@ -166,9 +168,14 @@ def stored_section(section, term, requirements):
         return section
     skips_breaks = requirements.skips_breaks or not (weeks or requirements.schedule)
     stated = replace(
-        section, hours=hours, weeks=weeks, first=day_of(requirements.first), last=day_of(requirements.last),
-        since=day_of(requirements.since), skips_breaks=skips_breaks,
-    )  # fmt: skip
+        section,
+        hours=hours,
+        weeks=weeks,
+        first=day_of(requirements.first),
+        last=day_of(requirements.last),
+        since=day_of(requirements.since),
+        skips_breaks=skips_breaks,
+    )
     listed = {Meeting(day_of(day), start, end) for day, start, end in requirements.dates}
     return stated.as_stored_without_series(term, meetings, listed, map(day_of, requirements.cancelled))
 

@@ -187,9 +187,14 @@ class Section:
 
     def as_dates(self, meetings, cancelled=()):
         return Section(
-            self.term, self.room_count, self.seats, skips_breaks=False, details=self.details,
-            added=frozenset(meetings), cancelled_dates=frozenset(cancelled),
-        )  # fmt: skip
+            self.term,
+            self.room_count,
+            self.seats,
+            skips_breaks=False,
+            details=self.details,
+            added=frozenset(meetings),
+            cancelled_dates=frozenset(cancelled),
+        )
 
     def as_stored_without_series(self, term, meetings, listed, cancelled_days):
         """Return what a booking means of which only its meetings, its listed dates and its cancelled days are known."""
@@ -199,25 +204,35 @@ class Section:
         regular_days = {meeting.day for meeting in regular}
         running, paused = self.stated_days(term) | regular_days, frozenset(cancelled_days) - regular_days
         return replace(
-            self, pattern=regular | weekly(self.hours, set(DAYS) - (running - paused)), running=running, paused=paused,
-            exceptions={}, added=frozenset(meetings) & listed, cancelled_dates=frozenset(),
-        )  # fmt: skip
+            self,
+            pattern=regular | weekly(self.hours, set(DAYS) - (running - paused)),
+            running=running,
+            paused=paused,
+            exceptions={},
+            added=frozenset(meetings) & listed,
+            cancelled_dates=frozenset(),
+        )
 
     def without(self, days):
         """Return a copy whose range lacks these days. Meetings are selected by their actual date."""
         exceptions = {key: None if actual and actual.day in days else actual for key, actual in self.exceptions.items()}
         kept_days = set(DAYS) - days
         return replace(
-            self, running=self.running - days, exceptions=exceptions, added=on_days(self.added, kept_days),
+            self,
+            running=self.running - days,
+            exceptions=exceptions,
+            added=on_days(self.added, kept_days),
             cancelled_dates=on_days(self.cancelled_dates, kept_days),
-        )  # fmt: skip
+        )
 
     def cancelling(self, meetings):
         exceptions = {key: None if actual in meetings else actual for key, actual in self.exceptions.items()}
         return replace(
-            self, exceptions=exceptions | dict.fromkeys(self.regular & meetings), added=self.added - meetings,
+            self,
+            exceptions=exceptions | dict.fromkeys(self.regular & meetings),
+            added=self.added - meetings,
             cancelled_dates=self.cancelled_dates | (self.added & meetings),
-        )  # fmt: skip
+        )
 
     def restoring(self, term, meeting):
         if meeting in self.cancelled_dates and not self.exceptions.get(meeting):

@@ -71,9 +71,15 @@ def test_invalid_request_gets_its_error_as_a_read_result(
 
 @pytest.mark.parametrize(
     "request_",
-    [CreateGroup("one"), DestroyGroup("three"), CreateUser("ana", ("one",)), DestroyUser("luis"), Join("ana", "one"),
-     Leave("ana", "two")],
-)  # fmt: skip
+    [
+        CreateGroup("one"),
+        DestroyGroup("three"),
+        CreateUser("ana", ("one",)),
+        DestroyUser("luis"),
+        Join("ana", "one"),
+        Leave("ana", "two"),
+    ],
+)
 def test_request_that_changes_nothing_succeeds_without_an_event(two_groups: GroupRegistry, request_: Request) -> None:
     assert two_groups.decide(RegistryCommand("operator:local", request_), 0) == ReadResult(RegistryAnswer("OK"))
 

@@ -200,9 +200,12 @@ def test_deliveries_per_turn_are_limited_and_stay_in_order(monkeypatch: pytest.M
     turns = [deliveries(hub), deliveries(hub), deliveries(hub)]
     assert max(map(len, turns)) < 5
     assert [delivery for turn in turns for delivery in turn] == [
-        *(("ana", "MESSAGE", number + 3) if user == "ana" else ("luis", "MESSAGE", number + 2)
-          for number in range(3) for user in ("ana", "luis")),
-    ]  # fmt: skip
+        *(
+            ("ana", "MESSAGE", number + 3) if user == "ana" else ("luis", "MESSAGE", number + 2)
+            for number in range(3)
+            for user in ("ana", "luis")
+        ),
+    ]
 
 
 def test_returning_session_receives_the_numbers_of_missed_messages() -> None:

@@ -42,8 +42,12 @@ def test_plainly_titled_columns_become_details_without_changing_the_id():
         {"title": "Algebra", "instructor": "Noether", "contact": "Office 3", "language": "German"}
     ]
     assert imported.requests[0].stated == {
-        "details.title", "details.instructor", "details.contact", "details.note", "details.language"
-    }  # fmt: skip
+        "details.title",
+        "details.instructor",
+        "details.contact",
+        "details.note",
+        "details.language",
+    }
     assert ids(imported) == ids(read("Course,Hours", "MATH 1,Mo 8-10"))
 
 
@@ -206,14 +210,19 @@ def test_named_rooms_are_kept_whether_sections_are_combined_before_or_after():
 def test_section_that_meets_in_two_rooms_is_split_only_to_keep_them():
     imported = read(
         "Course,Section,Hours,Room",
-        "Art,A,Mo 8-10,NORTH 101", "Art,A,We 8-10,NORTH 101", "Art,A,Fr 8-10,SOUTH 101",
-        "Law,A,Tu 8-10,NORTH 102", "Bio,A,Tu 8-10,NORTH 102",
-    )  # fmt: skip
+        "Art,A,Mo 8-10,NORTH 101",
+        "Art,A,We 8-10,NORTH 101",
+        "Art,A,Fr 8-10,SOUTH 101",
+        "Law,A,Tu 8-10,NORTH 102",
+        "Bio,A,Tu 8-10,NORTH 102",
+    )
     imported = imported.with_combined_sections(imported.combinable)
     kept = imported.with_named_rooms()
     assert [(row.program, kept.typed[row.transaction_id], *row.fit.wishes) for row in kept.requests] == [
-        ("Art", "Mo 8-10; We 8-10", "NORTH 101"), ("Art", "Fr 8-10", "SOUTH 101"), ("Bio", "Tu 8-10", "NORTH 102")
-    ]  # fmt: skip
+        ("Art", "Mo 8-10; We 8-10", "NORTH 101"),
+        ("Art", "Fr 8-10", "SOUTH 101"),
+        ("Bio", "Tu 8-10", "NORTH 102"),
+    ]
     assert (len(imported.requests), ids(imported)[-1]) == (2, ids(kept)[-1])
 
 

@@ -40,9 +40,14 @@ def test_reimport_supersedes_rows_that_are_now_one_section():
 
 @pytest.mark.parametrize(
     "row",
-    ["Law 2,A,30,Mo We 8-10", "Art 2,B,30,Mo We 8-10", "Art 2,A,20,Mo We 8-10", "Art 2,A,30,Mo 8-10",
-     "Art 2,A,30,Mo We 8-10\nArt,B,30,Fr 8-10"],
-)  # fmt: skip
+    [
+        "Law 2,A,30,Mo We 8-10",
+        "Art 2,B,30,Mo We 8-10",
+        "Art 2,A,20,Mo We 8-10",
+        "Art 2,A,30,Mo 8-10",
+        "Art 2,A,30,Mo We 8-10\nArt,B,30,Fr 8-10",
+    ],
+)
 def test_reimport_of_a_different_course_supersedes_nothing(row):
     header = "Course,Sec,Students,Hours\n"
     assert not any(superseded(header + "Art,A,30,Mo We 8-10", header + row))

@@ -28,8 +28,9 @@ def request_fields(request: ImportedRequest) -> tuple[object, ...]:
 def test_each_row_becomes_one_request() -> None:
     result = read(f"{HEADER}\ningenieria;CIT1;Física;2;1;45;accesible, Mac;Bloque A\n2;;Piano;;;;;\n")
     assert [request_fields(request) for request in result.requests] == [
-        (1, "CIT1 Física", 2, 1, Requirements(45, ("accesible", "Mac"), ("Bloque A",))), (2, "Piano", 1, 0, None),
-    ]  # fmt: skip
+        (1, "CIT1 Física", 2, 1, Requirements(45, ("accesible", "Mac"), ("Bloque A",))),
+        (2, "Piano", 1, 0, None),
+    ]
     assert ([(note.code, note.lines) for note in result.notes], result.problems) == ([("no_enrollment", (3,))], [])
 
 
@@ -114,8 +115,9 @@ def test_transaction_ids_depend_on_row_content_and_term_but_not_on_order() -> No
 def test_request_keeps_the_transaction_id_of_earlier_releases() -> None:
     result = read("Programa,Salones,Puestos,Necesita\nFísica,2,45,mac\nPiano,1,,\n", faculty_id=1)
     assert [request.transaction_id for request in result.requests] == [
-        "54bdedc2-4545-5262-9e92-e33872bb41f1", "9f8add23-45b2-5921-9083-21bcdd5eebd1",
-    ]  # fmt: skip
+        "54bdedc2-4545-5262-9e92-e33872bb41f1",
+        "9f8add23-45b2-5921-9083-21bcdd5eebd1",
+    ]
 
 
 def test_a_section_keeps_the_transaction_id_of_earlier_releases():

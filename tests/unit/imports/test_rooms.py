@@ -99,7 +99,7 @@ def test_headers_in_seven_languages_are_recognized(header: str) -> None:
         ("Auditorija,Pastatas,Vietos", "Didžioji,Centras,200\nMažoji,Naujas,5", "room,-,seats", "Didžioji Mažoji"),
     ],
     ids=["Polish", "Turkish", "Greek", "Chinese", "Dutch", "Lithuanian"],
-)  # fmt: skip
+)
 def test_unrecognized_header_row_is_not_imported_as_a_room(header: str, rooms: str, columns: str, names: str) -> None:
     with pytest.raises(InvalidImportFile, match="is not a recognized header") as raised:
         read(f"{header}\n{rooms}\n")
@@ -138,16 +138,21 @@ def test_xlsx_numbers_and_merged_cells_are_read_as_displayed() -> None:
 
     rows = [["Salón", "Cupo", "Edificio"], [105.0, 40, ""], ["0106", 40.0, ""], ["A", "", "Bloque B"]]
     assert [(room.id, room.building, room.seats) for room in read_rooms(workbook(rows, change=merge)).rooms] == [
-        ("105", "Bloque A", 40), ("0106", "Bloque A", 40), ("A", "Bloque B", 0),
-    ]  # fmt: skip
+        ("105", "Bloque A", 40),
+        ("0106", "Bloque A", 40),
+        ("A", "Bloque B", 0),
+    ]
 
 
 def test_merged_ods_cells_apply_to_each_row() -> None:
     rows = ["1", "Laboratorio|3", "A|2"], ["2", "", ""], ["3", "", "B"], ["4", "Aula", "B"]
     result = read_rooms(open_document(["Salón", "Tipo", "Edificio"], *rows))
     assert [(room.id, room.kind, room.building) for room in result.rooms] == [
-        ("1", "lab", "A"), ("2", "lab", "A"), ("3", "lab", "B"), ("4", "classroom", "B"),
-    ]  # fmt: skip
+        ("1", "lab", "A"),
+        ("2", "lab", "A"),
+        ("3", "lab", "B"),
+        ("4", "classroom", "B"),
+    ]
 
 
 def test_sheet_with_rooms_is_selected_and_skipped_sheets_are_reported() -> None:
@@ -163,8 +168,9 @@ def test_selected_sheets_are_read_together() -> None:
     assert "only the sheet Sur is read, not Inicio, Norte" in map(str, read_rooms(file).notes)
     result = read_rooms(file, sheets=["norte", "Sur"])
     assert [(room.id, room.kind, room.building, room.seats) for room in result.rooms] == [
-        ("Norte 101", "classroom", "Norte", 40), ("Sur 101", "lab", "Sur", 24),
-    ]  # fmt: skip
+        ("Norte 101", "classroom", "Norte", 40),
+        ("Sur 101", "lab", "Sur", 24),
+    ]
     assert [str(problem) for problem in result.problems] == [
         "sheet Sur, line 4: seats must be a number from 0 to 10000, not 'viele'"
     ]
@@ -182,8 +188,9 @@ def test_sheet_named_after_a_room_type_sets_the_room_kind() -> None:
     file = workbook([["Aula", "Cupo"], ["1", 40]], [["Aula", "Cupo"], ["2", 24]], names="Aulas,Laboratorios")
     result = read_rooms(file, sheets=["Aulas", "Laboratorios"])
     assert [(room.id, room.kind, room.building) for room in result.rooms] == [
-        ("1", "classroom", "Campus"), ("2", "lab", "Campus"),
-    ]  # fmt: skip
+        ("1", "classroom", "Campus"),
+        ("2", "lab", "Campus"),
+    ]
 
 
 def test_room_number_that_a_spreadsheet_converted_to_a_date_is_an_error() -> None:
@@ -281,8 +288,11 @@ def test_serial_code_column_is_used_only_if_room_names_are_not_unique() -> None:
 def test_building_names_that_differ_in_spacing_or_case_are_merged() -> None:
     rows = "Auditorium  Wing,Hall  1\nAuditorium Wing,Hall 2\nNORTH,N1\nNorth,N2\n"
     assert [(room.building, room.id) for room in read(f"building,room\n{rows}").rooms] == [
-        ("Auditorium Wing", "Hall 1"), ("Auditorium Wing", "Hall 2"), ("NORTH", "N1"), ("NORTH", "N2"),
-    ]  # fmt: skip
+        ("Auditorium Wing", "Hall 1"),
+        ("Auditorium Wing", "Hall 2"),
+        ("NORTH", "N1"),
+        ("NORTH", "N2"),
+    ]
 
 
 @pytest.mark.parametrize(("seats", "number"), [("45", 45), ("45.0", 45), ("45,0", 45), ("", 0), ("N/A", 0), ("0", 0)])
@@ -299,13 +309,19 @@ def test_ambiguous_or_out_of_range_seat_count_is_an_error(seats: str) -> None:
 @pytest.mark.parametrize(
     ("type_name", "kind", "labels"),
     [
-        ("Sala de cómputo", "lab", ("Sala de cómputo",)), ("computer_lab", "lab", ("computer_lab",)),
-        ("Aula de informática", "lab", ("Aula de informática",)), ("LAB", "lab", ()),
+        ("Sala de cómputo", "lab", ("Sala de cómputo",)),
+        ("computer_lab", "lab", ("computer_lab",)),
+        ("Aula de informática", "lab", ("Aula de informática",)),
+        ("LAB", "lab", ()),
         ("Laboratorio de áreas sanitarias", "lab", ("Laboratorio de áreas sanitarias",)),
-        ("TEORIA", "classroom", ("TEORIA",)), ("Auditorio, proyector", "classroom", ("Auditorio", "proyector")),
-        ("Salón", "classroom", ()), ("", "classroom", ()), ("x" * 41, "classroom", ()), ("Taller", "lab", ("Taller",)),
+        ("TEORIA", "classroom", ("TEORIA",)),
+        ("Auditorio, proyector", "classroom", ("Auditorio", "proyector")),
+        ("Salón", "classroom", ()),
+        ("", "classroom", ()),
+        ("x" * 41, "classroom", ()),
+        ("Taller", "lab", ("Taller",)),
     ],
-)  # fmt: skip
+)
 def test_room_type_sets_the_kind_and_is_kept_as_a_label(type_name: str, kind: str, labels: tuple[str, ...]) -> None:
     [room] = read(f"aula;tipo\nA;{type_name}\n", kinds={"TALLER": "lab"}).rooms
     assert (room.kind, room.labels) == (kind, labels)
@@ -315,9 +331,11 @@ def test_misspelled_room_type_is_matched_to_the_closest_known_type() -> None:
     result = read("aula;tipo\nA;Labratorio\nB;Oficinna\nC;Aula\nD;clasroom\nE;Officer\n")
     assert [(room.id, room.kind) for room in result.rooms] == [("A", "lab"), ("C", "classroom"), ("D", "classroom")]
     assert {
-        "line 2: type 'Labratorio' looks like a misspelling of laboratorio", "line 2: type 'Labratorio': lab",
-        "line 3: type 'Oficinna': left out", "line 6: type 'Officer' looks like a misspelling of office",
-    } <= {*map(str, result.notes)}  # fmt: skip
+        "line 2: type 'Labratorio' looks like a misspelling of laboratorio",
+        "line 2: type 'Labratorio': lab",
+        "line 3: type 'Oficinna': left out",
+        "line 6: type 'Officer' looks like a misspelling of office",
+    } <= {*map(str, result.notes)}
 
 
 @pytest.mark.parametrize("type_name", ["Store", "Stores", "Store room", "Lab Store", "Oficina", "Toilets", "Bodega"])
@@ -345,8 +363,9 @@ def test_excess_or_overlong_labels_are_dropped_with_a_note() -> None:
     result = read(f"aula,tipo,equipo\nA,Teatro,{';'.join(map(str, range(17)))}\nB,Teatro,{'x' * 201};TV\n")
     assert [room.labels for room in result.rooms] == [("Teatro", *map(str, range(15))), ("Teatro", "TV")]
     assert [(note.about[2], note.lines) for note in result.notes if note.code == "labels"] == [
-        ("15, 16", (2,)), (f"{'x' * 79}…", (3,)),
-    ]  # fmt: skip
+        ("15, 16", (2,)),
+        (f"{'x' * 79}…", (3,)),
+    ]
     assert result.catalog is not None
 
 
@@ -358,8 +377,11 @@ def test_room_without_a_building_is_an_error() -> None:
 def test_rooms_of_two_buildings_may_have_the_same_number() -> None:
     result = read("aula,edificio\n201,Bloque A\n202,Bloque A\n201+202,Bloque A\n201,Bloque B\n")
     assert [room.id for room in result.rooms] == [
-        "Bloque A 201", "Bloque A 202", "Bloque A 201+Bloque A 202", "Bloque B 201",
-    ]  # fmt: skip
+        "Bloque A 201",
+        "Bloque A 202",
+        "Bloque A 201+Bloque A 202",
+        "Bloque B 201",
+    ]
     assert result.rooms[2].parts == ("Bloque A 201", "Bloque A 202")
 
 
@@ -411,8 +433,10 @@ def test_occupying_faculty_in_an_exported_list_does_not_reserve_the_room(titles:
 def test_room_with_one_row_per_faculty_is_reserved_for_all_of_them() -> None:
     result = read("aula;cupo;facultad\nA;4;1\nA;4;2\nB;4;\nA+B;8;3\n", faculties=FACULTIES)
     assert [[str(faculty) for faculty in room.kept_for] for room in result.rooms] == [
-        ["Ingeniería", "Facultad de Ciencias"], [], ["Ingeniería", "Facultad de Ciencias"],
-    ]  # fmt: skip
+        ["Ingeniería", "Facultad de Ciencias"],
+        [],
+        ["Ingeniería", "Facultad de Ciencias"],
+    ]
     assert "kept_in_parts" in codes(result)[0]
 
 
@@ -422,9 +446,12 @@ def test_duplicate_rows_count_once_and_conflicting_rows_are_an_error() -> None:
     assert [(problem.about, problem.lines) for problem in result.problems] == [(("'B'",), (3, 5))]
 
 
-NAMES = st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8).map(normalize_nfc).filter(is_name).filter(
-    lambda name: "  " not in name
-)  # fmt: skip
+NAMES = (
+    st.text("Ab1ñ ,;\t\"'-.", min_size=1, max_size=8)
+    .map(normalize_nfc)
+    .filter(is_name)
+    .filter(lambda name: "  " not in name)
+)
 
 
 @given(

@@ -80,8 +80,10 @@ def test_invalid_row_is_left_out_with_the_rest_of_its_section() -> None:
     result = read(text)
     assert sections(result) == [("Física", "02", "MO 08:00-10:00")]
     assert [(row.row.line, row.typed, [remark.code for remark in row.why]) for row in result.left_out] == [
-        (2, "Lu 8-10", ["unclear_group"]), (4, "Ma 1-3", ["at_night"]), (5, "Lu 8-10", ["bad_number"]),
-    ]  # fmt: skip
+        (2, "Lu 8-10", ["unclear_group"]),
+        (4, "Ma 1-3", ["at_night"]),
+        (5, "Lu 8-10", ["bad_number"]),
+    ]
     assert result.problems == []
     assert len(read(text, apart=True).requests) == 2
 
@@ -198,9 +200,10 @@ def test_section_stays_one_request_if_its_weekdays_have_different_holidays() -> 
     ("cell", "reason"),
     [
         ("09/01/2022", "day and month are ambiguous in 09/01/2022: write the year first, as in 2026-08-03"),
-        ("2022-08-31", "2022-08-31 is outside the term"), ("2022-02-30", "2022-02-30 is not a valid date"),
+        ("2022-08-31", "2022-08-31 is outside the term"),
+        ("2022-02-30", "2022-02-30 is not a valid date"),
     ],
-)  # fmt: skip
+)
 def test_row_with_an_ambiguous_or_invalid_date_is_left_out(cell: str, reason: str) -> None:
     result = read(DATED_HEADER + dated_rows("01", "Seg", cell), first_day=date(2022, 9, 5))
     assert [str(row.why[0]) for row in result.left_out] == [f"line 2: {reason}"]

@@ -6,10 +6,18 @@ from projections.rooms.domain.term_calendar import TermCalendar
 YEAR = TermCalendar.from_plain("2026-08-31", "2027-05-18")
 
 
-@pytest.mark.parametrize("text", [
-    "Oct 14 10-12", "14 de octubre de 10 a 12", "mié 14 oct 10-12", "2026-10-14 10:00-12:00", "10/14 10-12",
-    "14.10. 10-12", "October 14th, 2026, 10am-12pm",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Oct 14 10-12",
+        "14 de octubre de 10 a 12",
+        "mié 14 oct 10-12",
+        "2026-10-14 10:00-12:00",
+        "10/14 10-12",
+        "14.10. 10-12",
+        "October 14th, 2026, 10am-12pm",
+    ],
+)
 def test_date_and_times_are_read_in_common_notations(text):
     assert has_dated_meetings(text)
     assert parse_dates(text, YEAR) == (("2026-10-14", 600, 720),)

@@ -51,10 +51,16 @@ def ods_with(rows, *replacements):
 
 def test_cell_number_format_is_applied_to_room_names_but_not_to_seat_counts():
     names = {
-        "1.10": (1.1, "0.00"), "2.00": (2, 2), "007": (7, "000"), "A-012": (12, '"A-"000'), "03-15": (315, "00\\-00"),
-        "-1.50": (-1.5, "0.00"), "1201": (1201, "#,##0"), "4.5": (4.5, "0.0#_);[Red](0.0#)"),
+        "1.10": (1.1, "0.00"),
+        "2.00": (2, 2),
+        "007": (7, "000"),
+        "A-012": (12, '"A-"000'),
+        "03-15": (315, "00\\-00"),
+        "-1.50": (-1.5, "0.00"),
+        "1201": (1201, "#,##0"),
+        "4.5": (4.5, "0.0#_);[Red](0.0#)"),
         "0.3": (0.1 + 0.2, "General"),
-    }  # fmt: skip
+    }
     cells = [(f"A{line}", *cell) for line, cell in enumerate(names.values(), 2)]
     cells += [(f"B{line}", 30, '0 "seats"') for line in range(2, len(names) + 2)]
     result = read_rooms(workbook_with_formats([["Room", "Seats"]], *cells))
@@ -84,8 +90,10 @@ def test_spreadsheet_error_cell_is_reported_in_any_imported_column():
     result = read_file(workbook(rows, change=change))
     assert [request.program for request in result.requests] == ["D"]
     assert [row.why[0].about for row in result.left_out] == [
-        ("seats", "#N/A", "B2"), ("hours", "#REF!", "C3"), ("needs", "#VALUE!", "D4")
-    ]  # fmt: skip
+        ("seats", "#N/A", "B2"),
+        ("hours", "#REF!", "C3"),
+        ("needs", "#VALUE!", "D4"),
+    ]
 
 
 @pytest.mark.parametrize("error", ["#N/A", "#N/D", "#NV", "#¡REF!", "#NAME?", "#DIV/0!", "Err:502", "#####"])
@@ -100,9 +108,11 @@ def test_ods_number_formats_error_cells_and_hidden_rows_are_read():
         [["Room", "Seats"], ["1,10", "30"], ["B", "#N/A"]],
         ('"string"><text:p>1,10', '"float" office:value="1.1"><text:p>1,10'),
         ("><text:p>#N/A", f' xmlns:calcext="{calc}" calcext:value-type="error"><text:p>#N/A'),
-        ('<table:table-row><table:table-cell office:value-type="float"',
-         '<table:table-row table:visibility="filter"><table:table-cell office:value-type="float"'),
-    )  # fmt: skip
+        (
+            '<table:table-row><table:table-cell office:value-type="float"',
+            '<table:table-row table:visibility="filter"><table:table-cell office:value-type="float"',
+        ),
+    )
     result = read_rooms(data)
     assert [room.id for room in result.rooms] == ["1.10"]
     assert notes(result, "hidden_rooms") == [(2,)]
@@ -122,8 +132,11 @@ def test_seats_may_have_a_thousands_separator(text):
 
 
 def test_decimal_point_is_not_parsed_as_a_thousands_separator():
-    for data in (b"Room;Seats\nA;5.000\nB;8.000\n", b"Room;Seats\nA;2.125\nB;3.5\n",
-                 workbook([["Room", "Seats"], ["A", 2.125]])):  # fmt: skip
+    for data in (
+        b"Room;Seats\nA;5.000\nB;8.000\n",
+        b"Room;Seats\nA;2.125\nB;3.5\n",
+        workbook([["Room", "Seats"], ["A", 2.125]]),
+    ):
         assert not read_rooms(data).rooms
 
 
@@ -162,13 +175,17 @@ def test_cell_written_as_a_quoted_formula_is_read_as_text():
 def test_exported_allocations_request_the_same_numbers_of_rooms(hours):
     weeks = ["1", "3", "5-7"] if hours else []
     file = StringIO()
-    write_csv(file, ["program", "transaction_id", "classrooms", "labs", "mobile", "ended", "hours", "weeks"], [
-        ("A", "a", ["B01-C01", "B01-C02"], ["B01-L01"], ["B01-C03"], None, hours, weeks),
-        ("B", "b", ["5"], [], [], None, hours, []),
-        ("C", "c", [], ["Lab 1"], [], None, hours, []),
-        ("D", "d", ["Aula Magna", "101"], [], [], None, hours, []),
-        ("Released", "e", ["102"], [], [], 1_800_000_000_000_000, hours, []),
-    ])  # fmt: skip
+    write_csv(
+        file,
+        ["program", "transaction_id", "classrooms", "labs", "mobile", "ended", "hours", "weeks"],
+        [
+            ("A", "a", ["B01-C01", "B01-C02"], ["B01-L01"], ["B01-C03"], None, hours, weeks),
+            ("B", "b", ["5"], [], [], None, hours, []),
+            ("C", "c", [], ["Lab 1"], [], None, hours, []),
+            ("D", "d", ["Aula Magna", "101"], [], [], None, hours, []),
+            ("Released", "e", ["102"], [], [], 1_800_000_000_000_000, hours, []),
+        ],
+    )
     result = read(file.getvalue())
     assert [request[3:6] for request in result.requests] == [("A", 2, 2), ("B", 1, 0), ("C", 0, 1), ("D", 2, 0)]
     assert notes(result, "one_room") == [(4,)]

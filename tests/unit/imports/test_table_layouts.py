@@ -149,8 +149,9 @@ def test_section_records_all_of_its_source_rows():
     south = [header, ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "We 8-9", "1-8"], ["Art", "A", "Wed 8-9", "1-8"]]
     result = read_file(workbook(north, south, names="N,S"), sheets=["N", "S"])
     assert [result.source_rows[request.transaction_id] for request in result.requests] == [
-        [("N", 2), ("N", 4), ("S", 2), ("S", 3), ("S", 4)], [("N", 3)]
-    ]  # fmt: skip
+        [("N", 2), ("N", 4), ("S", 2), ("S", 3), ("S", 4)],
+        [("N", 3)],
+    ]
     assert list(read("Course;Hours\nArt;Mo 8-9\n").source_rows.values()) == [[(None, 2)]]
 
 
@@ -165,8 +166,10 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
     assert ([room.id for room in result.rooms], result.similar_sheets) == (["N1", "N2"], ["South"])
     result = read_rooms(data, sheets=["*"])
     assert [room[:4] for room in result.rooms] == [
-        ("S1", "lab", "South", 20), ("N1", "classroom", "North", 30), ("N2", "classroom", "North", 30)
-    ]  # fmt: skip
+        ("S1", "lab", "South", 20),
+        ("N1", "classroom", "North", 30),
+        ("N2", "classroom", "North", 30),
+    ]
     assert [note.about for note in result.notes if "sheets" in note.code] == [("South, North", "Timetable")]
     assert not read_rooms(data, sheets=["North"]).similar_sheets
 
@@ -176,10 +179,13 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
     [
         ("Subject,Day,Start Time\nArt,Mo,8:00\n", "no_end", "program,days,from"),
         ("Vak,Colleges,Practica,Verwacht\nKunst,2,3,22\n", "no_header", "program,classrooms,labs,seats"),
-        ("art,9:00-11:00,Lunedi,R1\nart,9:00-11:00,Martedi,R1\nart,8:00-9:00,Lunedi,R1\n", "no_header",
-         "program,hours,days,-"),
+        (
+            "art,9:00-11:00,Lunedi,R1\nart,9:00-11:00,Martedi,R1\nart,8:00-9:00,Lunedi,R1\n",
+            "no_header",
+            "program,hours,days,-",
+        ),
     ],
-)  # fmt: skip
+)
 def test_import_error_names_the_cause_and_suggests_columns(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read(text)

@@ -48,9 +48,18 @@ def is_allowed_key(directory: Path, owner: Principal) -> bool:
 
 def test_ensure_keys_creates_keys_for_every_principal_only_once(config: ClusterConfig) -> None:
     assert set(map(str, cluster_principals(config))) == {
-        "server:a", "server:b", "witness", "faculty:1", "program:1/*", "faculty:2", "program:2/*", "operator:local",
-        "auditor:local", "web:a", "web:b",
-    }  # fmt: skip
+        "server:a",
+        "server:b",
+        "witness",
+        "faculty:1",
+        "program:1/*",
+        "faculty:2",
+        "program:2/*",
+        "operator:local",
+        "auditor:local",
+        "web:a",
+        "web:b",
+    }
     ensure_keys(config, [faculty(7), faculty(7), WITNESS])
     assert all(is_allowed_key(config.keys, owner) for owner in (*cluster_principals(config), faculty(7)))
     assert len(AllowList(config.keys).all()) == 12

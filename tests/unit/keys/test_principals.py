@@ -17,11 +17,32 @@ GOOD = (
     "auditor:e.v-a_1",
 )
 BAD = (
-    "", "server", "server:", "server:a b", "server:.a", f"server:{'a' * 65}", "witness:", "witness:w", "faculty:03",
-    "faculty:-1", "faculty:٣", "faculty:x", f"faculty:{'9' * 40}", "program:3", "program:3/", "program:*/3",
-    "program:3/17/1", "program:3/017", "operator:", "operator:a/b", "root:a", "Server:a", " server:a", "server:é",
+    "",
+    "server",
+    "server:",
+    "server:a b",
+    "server:.a",
+    f"server:{'a' * 65}",
+    "witness:",
+    "witness:w",
+    "faculty:03",
+    "faculty:-1",
+    "faculty:٣",
+    "faculty:x",
+    f"faculty:{'9' * 40}",
+    "program:3",
+    "program:3/",
+    "program:*/3",
+    "program:3/17/1",
+    "program:3/017",
+    "operator:",
+    "operator:a/b",
+    "root:a",
+    "Server:a",
+    " server:a",
+    "server:é",
     "server:a\n",
-)  # fmt: skip
+)
 
 
 @pytest.mark.parametrize("text", GOOD)

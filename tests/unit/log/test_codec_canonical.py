@@ -26,11 +26,18 @@ def test_plain_data_is_canonical(body: Any) -> None:
 @pytest.mark.parametrize(
     "body",
     [
-        1.5, float("nan"), float("inf"), {}, msgpack.ExtType(4, b"x"), msgpack.Timestamp(1, 1),
-        [1, [2, [3.0]]], [[{}]], [0, [msgpack.ExtType(1, b"")]],
+        1.5,
+        float("nan"),
+        float("inf"),
+        {},
+        msgpack.ExtType(4, b"x"),
+        msgpack.Timestamp(1, 1),
+        [1, [2, [3.0]]],
+        [[{}]],
+        [0, [msgpack.ExtType(1, b"")]],
     ],
     ids=repr,
-)  # fmt: skip
+)
 def test_body_with_a_float_map_or_extension_is_not_canonical(body: Any) -> None:
     batch = decode_batch(with_body(msgpack.packb(body)))
     assert not is_canonical(batch)

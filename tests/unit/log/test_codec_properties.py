@@ -19,11 +19,16 @@ def batches(draw: st.DrawFn) -> Batch:
     count = draw(st.integers(1, 6))
     entries = [
         LogEntry(
-            offset, draw(st.text(max_size=8)), draw(st.text(max_size=12)), draw(st.integers(0, 300)),
-            draw(st.text(max_size=12)), draw(st.binary(min_size=16, max_size=16) | st.text(max_size=36)), draw(BODIES),
+            offset,
+            draw(st.text(max_size=8)),
+            draw(st.text(max_size=12)),
+            draw(st.integers(0, 300)),
+            draw(st.text(max_size=12)),
+            draw(st.binary(min_size=16, max_size=16) | st.text(max_size=36)),
+            draw(BODIES),
         )
         for offset in range(count)
-    ]  # fmt: skip
+    ]
     prev_hash = draw(st.just(GENESIS_HASH) | st.binary(min_size=32, max_size=32))
     return encode_batch(
         draw(st.integers(0, 2**40)), draw(st.integers(1, 2**60)), prev_hash, draw(st.integers(0, 2**62)), entries

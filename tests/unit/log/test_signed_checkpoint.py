@@ -93,9 +93,20 @@ def test_random_bytes_are_rejected_as_a_checkpoint(data: bytes) -> None:
 
 @pytest.mark.parametrize(
     "change",
-    [{"node": ""}, {"node": "n" * (NAME_CHARS_MAX + 1)}, {"seq": 0}, {"seq": -1}, {"epoch": True}, {"hash": bytes(31)},
-     {"ts_us": 1 << 63}, {"cluster_id": 7}, {"seq": SEQ_MAX + 1}, {"seq": 1 << 62}, {"epoch": EPOCH_MAX + 1}],
-)  # fmt: skip
+    [
+        {"node": ""},
+        {"node": "n" * (NAME_CHARS_MAX + 1)},
+        {"seq": 0},
+        {"seq": -1},
+        {"epoch": True},
+        {"hash": bytes(31)},
+        {"ts_us": 1 << 63},
+        {"cluster_id": 7},
+        {"seq": SEQ_MAX + 1},
+        {"seq": 1 << 62},
+        {"epoch": EPOCH_MAX + 1},
+    ],
+)
 def test_a_field_outside_its_limits_is_refused(change: dict[str, object]) -> None:
     valid_checkpoint = checkpoint_at(IDENTITY, head_of(chain(2)[-1]))
     with pytest.raises(RemoteProtocolError):

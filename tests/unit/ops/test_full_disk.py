@@ -15,8 +15,11 @@ from tests.unit.ops.command import aulario
 
 FULL, READ_ONLY = "No space left on device", "Read-only file system"
 WRITING = (
-    ("up", "--dir"), ("report",), ("keys", "rotate", "server:b", "--dir"), ("prometheus", "--write-only", "--dir"),
-)  # fmt: skip
+    ("up", "--dir"),
+    ("report",),
+    ("keys", "rotate", "server:b", "--dir"),
+    ("prometheus", "--write-only", "--dir"),
+)
 
 
 def mount(*arguments: str | Path) -> None:

@@ -36,12 +36,14 @@ FILES: dict[str, tuple[str, Callable[[Path], Any]]] = {
     "aulario.toml": ('term = "Otoño"\r\n', lambda path: load(path, {}, {})),
     "rooms.csv": ("id,kind,building,seats\r\nB01-C01,classroom,Diseño,40\r\n", lambda path: load_catalog(path).rooms),
     "witness.toml": (
-        f'principal = "witness"\r\ncurve_public = "{KEY}"\r\ncreated = "2026-01-31T12:00:00Z"\r\n', load_public,
+        f'principal = "witness"\r\ncurve_public = "{KEY}"\r\ncreated = "2026-01-31T12:00:00Z"\r\n',
+        load_public,
     ),
     "programs.json": (
-        '{"next_id": 2, "programs": {"Diseño": 1}}', lambda path: program_registry.load(path.parent).to_json(),
+        '{"next_id": 2, "programs": {"Diseño": 1}}',
+        lambda path: program_registry.load(path.parent).to_json(),
     ),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)

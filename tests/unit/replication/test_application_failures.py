@@ -115,11 +115,22 @@ def stored_bodies(driver):
 CYCLE = []
 CYCLE.append(CYCLE)
 BAD_BODIES = {
-    "dict": {"floor": 2}, "empty dict": {}, "float": 1.5, "nested float": (1, ((2, 0.0),)), "float in list": [[1.0]],
-    "set": {1}, "surrogate": "\ud800", "2**64": 2**64, "below int64": -(2**63) - 1, "object": object(),
-    "extension": msgpack.ExtType(1, b"x"), "timestamp": msgpack.Timestamp(1), "long text": "x" * 1_100_000,
-    "cycle": CYCLE, "deep": nested(510),
-}  # fmt: skip
+    "dict": {"floor": 2},
+    "empty dict": {},
+    "float": 1.5,
+    "nested float": (1, ((2, 0.0),)),
+    "float in list": [[1.0]],
+    "set": {1},
+    "surrogate": "\ud800",
+    "2**64": 2**64,
+    "below int64": -(2**63) - 1,
+    "object": object(),
+    "extension": msgpack.ExtType(1, b"x"),
+    "timestamp": msgpack.Timestamp(1),
+    "long text": "x" * 1_100_000,
+    "cycle": CYCLE,
+    "deep": nested(510),
+}
 BUGS = {
     **{name: accept(note("first"), note(body)) for name, body in BAD_BODIES.items()},
     **{f"field with {name}": accept(note((1, body))) for name, body in BAD_BODIES.items()},

@@ -154,9 +154,16 @@ def test_corrected_digest_from_a_peer_clears_the_mismatch() -> None:
 
 @pytest.mark.parametrize(
     ("servers", "states", "outliers"),
-    [("abc", "xxx", []), ("abc", "xxy", ["c"]), ("abc", "yxx", ["a"]), ("abc", "xyz", []), ("abc", "xy", []),
-     ("abcd", "xxyy", []), ("abcde", "xyxzx", ["b", "d"])],
-)  # fmt: skip
+    [
+        ("abc", "xxx", []),
+        ("abc", "xxy", ["c"]),
+        ("abc", "yxx", ["a"]),
+        ("abc", "xyz", []),
+        ("abc", "xy", []),
+        ("abcd", "xxyy", []),
+        ("abcde", "xyxzx", ["b", "d"]),
+    ],
+)
 def test_diverged_server_is_identified_only_if_a_majority_agrees(
     servers: str, states: str, outliers: list[str]
 ) -> None:

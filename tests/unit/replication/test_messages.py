@@ -170,11 +170,19 @@ def test_a_field_outside_its_limits_is_refused(message: Message) -> None:
 @pytest.mark.parametrize(
     "fields",
     [
-        [], ["ack"], ["no such kind", 1], [["ack"], 1], ["heartbeat", "c", 1, ["a", "a1"], 1],
-        ["heartbeat", "c", 1, "ab"], ["compare-and-swap", "c", 1, ["a", "1"], ["a", "1"], {}, ""],
-        ["batches", "c", 1, 1, 1, HASH, 1, ""], {}, "ack", 7,
+        [],
+        ["ack"],
+        ["no such kind", 1],
+        [["ack"], 1],
+        ["heartbeat", "c", 1, ["a", "a1"], 1],
+        ["heartbeat", "c", 1, "ab"],
+        ["compare-and-swap", "c", 1, ["a", "1"], ["a", "1"], {}, ""],
+        ["batches", "c", 1, 1, 1, HASH, 1, ""],
+        {},
+        "ack",
+        7,
     ],
-)  # fmt: skip
+)
 def test_message_with_the_wrong_structure_is_rejected(fields: list[object]) -> None:
     with pytest.raises(RemoteProtocolError):
         unpack(msgpack.packb(fields))

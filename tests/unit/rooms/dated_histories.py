@@ -27,17 +27,25 @@ from tests.unit.rooms.driver import Driver
 
 TERM, OTHER_TERM, OPERATOR = "2026-2", "2026-2 short", "operator:ana"
 ROOMS = (
-    Room("A1", "classroom", "A", 30), Room("A2", "classroom", "A", 40), Room("A3", "classroom", "A", 70),
-    Room("B1", "classroom", "B", 50, kept_for=(OwningFaculty(2, "F2"),)), Room("B2", "classroom", "B", 30),
-    Room("L1", "lab", "B", 30), Room("A1+A2", "classroom", "A", 70, parts=("A1", "A2")),
-)  # fmt: skip
+    Room("A1", "classroom", "A", 30),
+    Room("A2", "classroom", "A", 40),
+    Room("A3", "classroom", "A", 70),
+    Room("B1", "classroom", "B", 50, kept_for=(OwningFaculty(2, "F2"),)),
+    Room("B2", "classroom", "B", 30),
+    Room("L1", "lab", "B", 30),
+    Room("A1+A2", "classroom", "A", 70, parts=("A1", "A2")),
+)
 IDS = [room.id for room in ROOMS]
 HOURS = [
-    parse_meeting_times(texts) for texts in (
-        ["MO 08:00-10:00"], ["MO 08:00-10:00", "WE 08:00-10:00"], ["MO 09:00-11:00", "MO 11:00-12:00"],
-        ["WE 09:30-10:30"], ["MO 08:00-10:00", "SU 08:00-09:00"],
+    parse_meeting_times(texts)
+    for texts in (
+        ["MO 08:00-10:00"],
+        ["MO 08:00-10:00", "WE 08:00-10:00"],
+        ["MO 09:00-11:00", "MO 11:00-12:00"],
+        ["WE 09:30-10:30"],
+        ["MO 08:00-10:00", "SU 08:00-09:00"],
     )
-]  # fmt: skip
+]
 WEEKS = [parse_week_ranges(texts) for texts in (["2"], ["2-3"], ["1", "3"], ["4-6"])]
 MONDAY = date(2026, 8, 31)
 
@@ -83,9 +91,16 @@ class DatedHistory:
 
     def _weights(self):
         return {
-            self._request: 5, self._dates: 3, self._close: 4, self._reopen: 1, self._move: 4, self._amend: 3,
-            self._undo: 2, self._release: 0.5, self._relist: 0.5,
-        }  # fmt: skip
+            self._request: 5,
+            self._dates: 3,
+            self._close: 4,
+            self._reopen: 1,
+            self._move: 4,
+            self._amend: 3,
+            self._undo: 2,
+            self._release: 0.5,
+            self._relist: 0.5,
+        }
 
     def _request(self):
         choice = self.random.choice
@@ -150,11 +165,14 @@ class DatedHistory:
         choice = self.random.choice
         amendments = [
             Amendment(
-                section.faculty_id, section.transaction_id, choice([None, 20, 45, 62, 90]),
-                choice([None, choice(HOURS), choice([*HOURS, ()])]), choice([None, None, 0, choice(WEEKS)]),
+                section.faculty_id,
+                section.transaction_id,
+                choice([None, 20, 45, 62, 90]),
+                choice([None, choice(HOURS), choice([*HOURS, ()])]),
+                choice([None, None, 0, choice(WEEKS)]),
             )
             for section in self.random.choices(self.sections(), k=choice([1, 1, 2]))
-        ]  # fmt: skip
+        ]
         command = self._correction(at=None, amendments=tuple(amendments))
         is_by_faculty = len(amendments) == 1 and choice([True, False])
         return command._replace(actor=f"faculty:{amendments[0].faculty_id}") if is_by_faculty else command
@@ -192,8 +210,12 @@ class RunningTermHistory(DatedHistory):
 
     def _weights(self):
         return super()._weights() | {
-            self._amend_dates: 6, self._release: 1.5, self._dismiss: 0.5, self._change_other_term: 3, self._dates: 2,
-        }  # fmt: skip
+            self._amend_dates: 6,
+            self._release: 1.5,
+            self._dismiss: 0.5,
+            self._change_other_term: 3,
+            self._dates: 2,
+        }
 
     def _day(self):
         """Return a Monday or a Wednesday, on which most requests meet."""
@@ -241,17 +263,26 @@ class RunningTermHistory(DatedHistory):
         rooms = self.random.sample(self.history.terms[TERM].catalog.ids, self.random.choice([1, 1, 2]))
         changes = tuple(
             PlacementChange(section.faculty_id, section.transaction_id, placement.room, None)
-            for section in self.sections() for placement in section.placements if placement.room in rooms
-        )  # fmt: skip
+            for section in self.sections()
+            for placement in section.placements
+            if placement.room in rooms
+        )
         return self._correction(closes=tuple(rooms), changes=changes)
 
     def _amend_dates(self):
         choice, section = self.random.choice, self.random.choice(self.sections())
-        values = choice([
-            {"cancels": True}, {"dates": self._meetings()}, {"first": self._day()}, {"last": self._day()},
-            {"skips_breaks": choice([True, False])}, {"seats": choice([20, 45])}, {"hours": choice(HOURS)},
-            {"details": (("note", choice(["", "Quiz"])),)},
-        ])  # fmt: skip
+        values = choice(
+            [
+                {"cancels": True},
+                {"dates": self._meetings()},
+                {"first": self._day()},
+                {"last": self._day()},
+                {"skips_breaks": choice([True, False])},
+                {"seats": choice([20, 45])},
+                {"hours": choice(HOURS)},
+                {"details": (("note", choice(["", "Quiz"])),)},
+            ]
+        )
         return self._correction(at=None, amendments=(Amendment(section.faculty_id, section.transaction_id, **values),))
 
     def _release(self):

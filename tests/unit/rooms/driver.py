@@ -103,7 +103,11 @@ def replays(machine: RoomsMachine, batches: list[Batch]) -> Iterator[RoomsMachin
 
 def request(transaction_id: str, classrooms: int, labs: int, **fields: Any) -> Reserve:
     values: dict[str, Any] = {
-        "faculty_id": 1, "faculty": "Ingeniería", "program_id": 1, "program": "Sistemas", "term": "2025-2",
+        "faculty_id": 1,
+        "faculty": "Ingeniería",
+        "program_id": 1,
+        "program": "Sistemas",
+        "term": "2025-2",
         "partial": False,
-    } | fields  # fmt: skip
+    } | fields
     return Reserve(transaction_id=transaction_id, classrooms=classrooms, labs=labs, **values)

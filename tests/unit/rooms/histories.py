@@ -15,8 +15,10 @@ from tests.unit.rooms.driver import Driver
 
 CATALOG = Catalog.of(
     Room(f"{building}-{kind[0]}{n}", kind, building, 1)
-    for building in ("B1", "B2") for kind, count in (("classroom", 5), ("lab", 2)) for n in range(count)
-)  # fmt: skip
+    for building in ("B1", "B2")
+    for kind, count in (("classroom", 5), ("lab", 2))
+    for n in range(count)
+)
 LABELLED = Catalog.of(
     [
         Room("A1", "classroom", "A", 40, ("proyector", "accesible")),
@@ -45,8 +47,18 @@ def builds_with_defaults(named_tuple: type, *args: Any, **kwargs: Any) -> st.Sea
 
 COMMANDS: st.SearchStrategy[Any] = st.one_of(
     builds_with_defaults(
-        Reserve, IDS, FACULTIES, st.just("F"), st.integers(1, 2), st.sampled_from(["P", "Q"]), TERMS,
-        st.integers(0, 8), st.integers(0, 4), st.booleans(), checks=RARELY, accept=RARELY,
+        Reserve,
+        IDS,
+        FACULTIES,
+        st.just("F"),
+        st.integers(1, 2),
+        st.sampled_from(["P", "Q"]),
+        TERMS,
+        st.integers(0, 8),
+        st.integers(0, 4),
+        st.booleans(),
+        checks=RARELY,
+        accept=RARELY,
         hold_ms=st.sampled_from([None, None, None, 2 * HOLD_MS]),
     ),
     st.builds(Answer, IDS, FACULTIES | st.none(), st.booleans(), st.none()),
@@ -54,18 +66,21 @@ COMMANDS: st.SearchStrategy[Any] = st.one_of(
     st.builds(partial(Release, reason="roof"), IDS, st.just(1), st.sampled_from(["faculty:1", "operator:ana"])),
     st.builds(partial(Release, reason="roof"), IDS, st.just(2), st.sampled_from(["faculty:2", "operator:ana"])),
     st.builds(RaiseAlert, st.just("OVERLOAD"), TERMS | st.none()),
-)  # fmt: skip
+)
 CLOSINGS = st.builds(CloseTerm, TERMS, st.just("operator:ana"))
 
 STEPS = st.lists(
     st.one_of(
-        COMMANDS, COMMANDS, COMMANDS, COMMANDS,
+        COMMANDS,
+        COMMANDS,
+        COMMANDS,
+        COMMANDS,
         st.tuples(st.just("advance"), st.sampled_from([1, 1_000, HOLD_MS * 1_000 - 1, HOLD_MS * 1_000])),
         st.tuples(st.just("extend"), st.sampled_from([1_000, 50_000])),
         CLOSINGS,
     ),
     max_size=60,
-)  # fmt: skip
+)
 """Commands, and steps of time: ("advance", µs) and ("extend", µs)."""
 
 

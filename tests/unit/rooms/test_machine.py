@@ -383,8 +383,13 @@ def test_a11_every_event_records_the_actor_and_request_id(driver: Driver) -> Non
     transaction_id = str(uuid.UUID(int=77))
     driver.allocate(transaction_id, 7, 2, faculty_id=9)
     assert [entry.type for entry in driver.events()] == [
-        "FacultyRegistered", "ProgramRegistered", "CatalogAdopted", "TermOpened", "Reserved", "Confirmed",
-    ]  # fmt: skip
+        "FacultyRegistered",
+        "ProgramRegistered",
+        "CatalogAdopted",
+        "TermOpened",
+        "Reserved",
+        "Confirmed",
+    ]
     assert {entry.actor for entry in driver.events()} == {"faculty:9"}
     assert {entry.request_id for entry in driver.events()} == {uuid.UUID(int=77).bytes}
 
@@ -513,13 +518,21 @@ def test_a16_state_machine_raises_on_a_second_confirmation_of_a_transaction(driv
 @pytest.mark.parametrize(
     ("fields", "field"),
     [
-        ({"classrooms": -1}, "salones"), ({"classrooms": 1001}, "salones"), ({"classrooms": 0, "labs": 0}, "salones"),
-        ({"labs": -1}, "laboratorios"), ({"labs": 1001}, "laboratorios"), ({"faculty_id": -1}, "faculty_id"),
-        ({"program_id": 1 << 31}, "program_id"), ({"transaction_id": ""}, "transaction_id"),
-        ({"transaction_id": "x" * 201}, "transaction_id"), ({"transaction_id": "\ud800"}, "transaction_id"),
-        ({"term": "\udfff"}, "semester"), ({"faculty": "x" * 201}, "facultad"), ({"program": "\ud912"}, "programa"),
+        ({"classrooms": -1}, "salones"),
+        ({"classrooms": 1001}, "salones"),
+        ({"classrooms": 0, "labs": 0}, "salones"),
+        ({"labs": -1}, "laboratorios"),
+        ({"labs": 1001}, "laboratorios"),
+        ({"faculty_id": -1}, "faculty_id"),
+        ({"program_id": 1 << 31}, "program_id"),
+        ({"transaction_id": ""}, "transaction_id"),
+        ({"transaction_id": "x" * 201}, "transaction_id"),
+        ({"transaction_id": "\ud800"}, "transaction_id"),
+        ({"term": "\udfff"}, "semester"),
+        ({"faculty": "x" * 201}, "facultad"),
+        ({"program": "\ud912"}, "programa"),
     ],
-)  # fmt: skip
+)
 def test_a20_out_of_range_field_is_rejected_by_name_without_an_event(
     driver: Driver, fields: dict[str, object], field: str
 ) -> None:
@@ -538,8 +551,10 @@ def test_a21_faculties_and_programs_are_registered_once(driver: Driver) -> None:
     driver.reserve("t4", 1, 0, faculty_id=2, faculty="Ciencias", program_id=1, program="Física")
     assert [entry.body for entry in driver.events("FacultyRegistered")] == [(1, "Ingeniería"), (2, "Ciencias")]
     assert [entry.body for entry in driver.events("ProgramRegistered")] == [
-        (1, 1, "Sistemas"), (1, 2, "Civil"), (2, 1, "Física"),
-    ]  # fmt: skip
+        (1, 1, "Sistemas"),
+        (1, 2, "Civil"),
+        (2, 1, "Física"),
+    ]
 
 
 def test_a21_changed_program_name_is_logged_before_the_decision() -> None:
@@ -548,12 +563,26 @@ def test_a21_changed_program_name_is_logged_before_the_decision() -> None:
     for number, name in enumerate(names):
         driver.reserve(f"t{number}", 900 if name == "Química" else 1, 0, program=name)
     driver.reserve("t1", 1, 0, program="repeated")
-    logged_names = [entry.body[2] if entry.type == "ProgramRegistered" else entry.type
-            for entry in driver.events("ProgramRegistered", "Reserved", "Denied")]  # fmt: skip
+    logged_names = [
+        entry.body[2] if entry.type == "ProgramRegistered" else entry.type
+        for entry in driver.events("ProgramRegistered", "Reserved", "Denied")
+    ]
     assert logged_names == [
-        "Sistemas", "Reserved", "Física", "Reserved", "Reserved", "Química", "Denied", "Sistemas", "Reserved",
-        "Reserved", "Física", "Reserved", "Sistemas", "Reserved",
-    ], "an invalid name is not logged, and the registered name is used"  # fmt: skip
+        "Sistemas",
+        "Reserved",
+        "Física",
+        "Reserved",
+        "Reserved",
+        "Química",
+        "Denied",
+        "Sistemas",
+        "Reserved",
+        "Reserved",
+        "Física",
+        "Reserved",
+        "Sistemas",
+        "Reserved",
+    ], "an invalid name is not logged, and the registered name is used"
     assert driver.machine.inventory.programs == {(1, 1): "Sistemas"}
     assert isinstance(driver.reserve("next", 1, 0, program_id=2, program="Civil"), Proposal), "renames use no quota"
     assert check_rooms(driver.batches) == []

@@ -40,9 +40,13 @@ class QueueHarness:
 
     def __init__(self, limits: RateLimits | None = None, *, is_answered: bool = True) -> None:
         self.queues: FairQueue[Message] = FairQueue(
-            limits or RateLimits(), self._process, self._is_void,
-            turn_max=TURN_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_MAX,
-        )  # fmt: skip
+            limits or RateLimits(),
+            self._process,
+            self._is_void,
+            turn_max=TURN_MAX,
+            heavy_bytes=HEAVY_BYTES,
+            heavy_max=HEAVY_MAX,
+        )
         self.is_answered = is_answered
         self.now_us = 0
         self.order: list[str] = []

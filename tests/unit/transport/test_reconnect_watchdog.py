@@ -96,10 +96,13 @@ def subscriber(tmp_path: Path, stack: ExitStack) -> Subscriber:
 
 @pytest.mark.parametrize(
     "response",
-    [b"HTTP/1.0 400 Bad Request\r\n\r\n" * 9, GREETING + b"NULL".ljust(52, b"\0"),
-     GREETING + b"CURVE".ljust(52, b"\0") + b"\x04\x0a\x05ERROR\x03400"],
+    [
+        b"HTTP/1.0 400 Bad Request\r\n\r\n" * 9,
+        GREETING + b"NULL".ljust(52, b"\0"),
+        GREETING + b"CURVE".ljust(52, b"\0") + b"\x04\x0a\x05ERROR\x03400",
+    ],
     ids=["http", "null", "refused for ever"],
-)  # fmt: skip
+)
 def test_subscriber_reconnects_after_another_program_answered_on_the_port(
     subscriber: Subscriber, response: bytes
 ) -> None:

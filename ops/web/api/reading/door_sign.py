@@ -151,10 +151,16 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
     section, requirements = meeting.section, meeting.section.fit
     start, end = time_zone.local_interval(meeting.day, meeting.start, meeting.end)
     return DayMeeting(
-        start, end, section.program, group=requirements.group or None, faculty=history.faculties[section.faculty_id],
-        also=requirements.also, term=term, seats=requirements.seats_on(meeting.day) or None,
+        start,
+        end,
+        section.program,
+        group=requirements.group or None,
+        faculty=history.faculties[section.faculty_id],
+        also=requirements.also,
+        term=term,
+        seats=requirements.seats_on(meeting.day) or None,
         title=requirements.title or None,
-    )  # fmt: skip
+    )
 
 
 def _find_room(term: TermState, text: str) -> Room | None:

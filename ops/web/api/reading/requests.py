@@ -71,10 +71,15 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     if faculty is not None and faculty not in (*api.history.faculties, *api.config.faculty_names()):
         raise not_found_error("faculty", faculty)
     matches = search(
-        faculty_ids=None if faculty is None else [faculty], program=parameters.program,
-        term=parameters.term and api.term(parameters.term), results=[parameters.result] if parameters.result else None,
-        before=parameters.before, limit=limit + 1, text=parameters.text, today=today(),
-    )  # fmt: skip
+        faculty_ids=None if faculty is None else [faculty],
+        program=parameters.program,
+        term=parameters.term and api.term(parameters.term),
+        results=[parameters.result] if parameters.result else None,
+        before=parameters.before,
+        limit=limit + 1,
+        text=parameters.text,
+        today=today(),
+    )
     if not matches and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found_error("program", parameters.program)
     next_url = next_page_url(call, before=matches[limit - 1].number) if len(matches) > limit else None
@@ -86,15 +91,27 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
 def _request_row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
     requirements = request.fit or ANY
     return RequestRow(
-        request.number, request.transaction_id, request.faculty_id, request.faculty, request.program,
-        request.group or None, request.term, cast(Result, request.result),
+        request.number,
+        request.transaction_id,
+        request.faculty_id,
+        request.faculty,
+        request.program,
+        request.group or None,
+        request.term,
+        cast(Result, request.result),
         rooms=request.rooms if request.result in (HELD, CONFIRMED, CLOSED) else (),
-        hours=hour_texts(requirements.hours), weeks=week_texts(requirements.weeks), seats=requirements.seats or None,
-        decided=utc_datetime(request.decided.ts_us), first=requirements.first or requirements.since or None,
-        until=requirements.last or None, dates=list(map(dated_span_text, requirements.dates)) or None,
-        cancelled=requirements.cancelled or None, details=dict(requirements.details) or None,
-        name=requirements.name or None, person=person_of_event(history, request.number),
-    )  # fmt: skip
+        hours=hour_texts(requirements.hours),
+        weeks=week_texts(requirements.weeks),
+        seats=requirements.seats or None,
+        decided=utc_datetime(request.decided.ts_us),
+        first=requirements.first or requirements.since or None,
+        until=requirements.last or None,
+        dates=list(map(dated_span_text, requirements.dates)) or None,
+        cancelled=requirements.cancelled or None,
+        details=dict(requirements.details) or None,
+        name=requirements.name or None,
+        person=person_of_event(history, request.number),
+    )
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/requests", list_requests, errors=(404,)),)

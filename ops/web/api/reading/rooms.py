@@ -81,10 +81,11 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     rooms = [
         RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
         for room, state, *_ in _select_room_states(call.api, term, parameters)
-        if building in (None, room.building) and parameters.kind in (None, room.kind)
+        if building in (None, room.building)
+        and parameters.kind in (None, room.kind)
         and room.seats >= (parameters.seats or 0)
         and (parameters.has is None or has_feature(parameters.has, room.id, room.building, room.labels))
-    ]  # fmt: skip
+    ]
     last_open_seq = call.api.history.terms[term.name].last_seq if term.is_opened else None
     is_closed = last_open_seq is not None and last_open_seq < term.seq
     return RoomList(term.name, term.seq, rooms, last_open_seq if is_closed else None)

@@ -14,8 +14,12 @@ from ops.web.api.problems import ApiError, unavailable_error
 from projections.rooms.commands import BAD_FIELD, FORBIDDEN, INVALID, UNAVAILABLE, UNKNOWN_TERM, UNKNOWN_TRANSACTION
 
 _STATUSES: Final[dict[str | None, int]] = {
-    BAD_FIELD: 422, FORBIDDEN: 403, UNKNOWN_TERM: 404, UNKNOWN_TRANSACTION: 404, FAILED: 500,
-}  # fmt: skip
+    BAD_FIELD: 422,
+    FORBIDDEN: 403,
+    UNKNOWN_TERM: 404,
+    UNKNOWN_TRANSACTION: 404,
+    FAILED: 500,
+}
 """The HTTP status of each final refusal, if it is not 409."""
 
 Reply = TypeVar("Reply")

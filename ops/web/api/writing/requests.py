@@ -117,9 +117,14 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         raise invalid_field_error("classrooms", "request at least one classroom or lab")
     program, term = validate_name("program", body.program), api.term(body.term)
     request = ProgramRequest(
-        program, body.classrooms, body.labs, term, transaction_id,
-        partial=body.partial, fit=_parse_requirements(body, _term_calendar(api, term)),
-    )  # fmt: skip
+        program,
+        body.classrooms,
+        body.labs,
+        term,
+        transaction_id,
+        partial=body.partial,
+        fit=_parse_requirements(body, _term_calendar(api, term)),
+    )
     if body.hold:
         return await _hold_rooms(call, faculty_id, request)
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
@@ -197,10 +202,11 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
     """Return whether rooms are held for a person's answer, rather than briefly for the faculty's."""
     history = api.history
     return api.config.timing.ack_timeout_ms != HOLD_MS_MAX and any(
-        history.requester_of(row).faculty_id == faculty_id and store.RESULTS[history.result[row]] == store.HELD
+        history.requester_of(row).faculty_id == faculty_id
+        and store.RESULTS[history.result[row]] == store.HELD
         and history.parameters_of(row).hold_ms == HOLD_MS_MAX
         for row in history.rows_with_id(transaction_id)
-    )  # fmt: skip
+    )
 
 
 async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
@@ -219,9 +225,14 @@ async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> R
         raise not_yet_readable_error()
     rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc_datetime(reply.deadline_us)
     result = RequestResult(
-        reply.transaction_id, "HELD", code=None, reason=ignored_requirements_warning(request, reply), rooms=rooms, receipt=None,
+        reply.transaction_id,
+        "HELD",
+        code=None,
+        reason=ignored_requirements_warning(request, reply),
+        rooms=rooms,
+        receipt=None,
         until=deadline,
-    )  # fmt: skip
+    )
     return _add_dates_to_result(result, booked_times(reply.fit, _term_calendar(api, reserve.term)))
 
 
@@ -238,9 +249,14 @@ async def _build_request_result(api: ApiContext, faculty_id: int, response: Res)
             response.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
         )
     result = RequestResult(
-        response.transaction_id, cast(_Status, response.status), code=response.code, reason=plain_reason(response),
-        rooms=list(current_rooms(response)), receipt=to_api_receipt(response.receipt), until=None,
-    )  # fmt: skip
+        response.transaction_id,
+        cast(_Status, response.status),
+        code=response.code,
+        reason=plain_reason(response),
+        rooms=list(current_rooms(response)),
+        receipt=to_api_receipt(response.receipt),
+        until=None,
+    )
     if response.status != ACCEPTED or not lifecycles:
         return result
     return _add_dates_to_result(result, booked_times(lifecycles[-1].fit, _term_calendar(api, lifecycles[-1].term)))

@@ -50,9 +50,12 @@ class SectionImport(NamedTuple):
         faculties, details = api.config.faculty_names(), term_details(api.history, api.config, self.term)
         parsed_list = await run_in_threadpool(parse_section_list, self.rows, self.term, faculties, details)
         options = ImportOptions(
-            again=True, replaces=not self.keeps, by_faculty=operator_principal(person) is None, list_name=self.list_name,
+            again=True,
+            replaces=not self.keeps,
+            by_faculty=operator_principal(person) is None,
+            list_name=self.list_name,
             releases_missing=self.releases_missing,
-        )  # fmt: skip
+        )
         job = ImportJob("", self.term, parsed_list.parsed_file, options, whole_term=self.whole_term)
         job.context = ListContext(faculty_ids=changeable_faculties(api.config, person))
         preview, receipts = await self._plan_import(job), {}
@@ -64,10 +67,15 @@ class SectionImport(NamedTuple):
         import_id = job.submission.import_id or None if job.submission else None
         return await run_in_threadpool(
             lambda: build_import_result(
-                self.rows, parsed_list, ImportReport(job.parsed_file, preview, get_translations("en"), job.submission), preview,
-                receipts, import_id, unrelated_list_warning(preview, self.term, get_translations("en")) or None,
+                self.rows,
+                parsed_list,
+                ImportReport(job.parsed_file, preview, get_translations("en"), job.submission),
+                preview,
+                receipts,
+                import_id,
+                unrelated_list_warning(preview, self.term, get_translations("en")) or None,
             )
-        )  # fmt: skip
+        )
 
     async def _plan_import(self, job: ImportJob) -> ListPreview:
         await job.refresh_preview(self.call.api.config, self.call.api.history)

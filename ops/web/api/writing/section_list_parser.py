@@ -151,11 +151,17 @@ def parse_section_list(
     resolver, other_row = FacultyResolver(faculties), [Diagnostic("unclear_group")]
     left_out = [
         SkippedRow(
-            Row(index + 1, []), cell_text(row.program), cell_text(row.group), "", "", problems.get(index, other_row),
+            Row(index + 1, []),
+            cell_text(row.program),
+            cell_text(row.group),
+            "",
+            "",
+            problems.get(index, other_row),
             resolver.find_id(cell_text(row.faculty)),
         )
-        for index, row in enumerate(rows) if index not in request_of
-    ]  # fmt: skip
+        for index, row in enumerate(rows)
+        if index not in request_of
+    ]
     return ParsedList(replace(parsed_file, requests=requests, left_out=left_out), request_of, notes)
 
 

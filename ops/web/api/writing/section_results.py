@@ -83,9 +83,14 @@ class ImportResult(msgspec.Struct):
 
 
 def build_import_result(
-    rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, preview: ListPreview,
-    receipts: Mapping[str, messages.Receipt], import_id: str | None = None, warning: str | None = None,
-) -> ImportResult:  # fmt: skip
+    rows: Sequence[Section],
+    parsed_list: ParsedList,
+    report: ImportReport,
+    preview: ListPreview,
+    receipts: Mapping[str, messages.Receipt],
+    import_id: str | None = None,
+    warning: str | None = None,
+) -> ImportResult:
     """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
     unclear = {result.line - 1: result for result in report.unclear}
     describe = cache(_dates_in_words)
@@ -99,12 +104,19 @@ def build_import_result(
         dates = describe(result.times, calendar) if result.times and calendar else None
         entries.append(
             SectionResult(
-                row.id, cast(_Status, result.status), result.transaction_id, list(result.rooms), result.reason or None,
+                row.id,
+                cast(_Status, result.status),
+                result.transaction_id,
+                list(result.rooms),
+                result.reason or None,
                 to_api_receipt(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
-                [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))], dates,
-                result.kind, [ChangedValue(**change.to_json_fields()) for change in result.changes], list(result.meetings),
+                [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))],
+                dates,
+                result.kind,
+                [ChangedValue(**change.to_json_fields()) for change in result.changes],
+                list(result.meetings),
             )
-        )  # fmt: skip
+        )
     missing = [
         _build_missing_section(booking, is_imported=True, is_released=result.status == CANCELED)
         for booking, result in zip(preview.missing, report.missing, strict=True)
@@ -123,6 +135,11 @@ def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:
 
 def _build_missing_section(booking: UnpairedBooking, *, is_imported: bool, is_released: bool) -> MissingSection:
     return MissingSection(
-        booking.faculty_id, booking.transaction_id, booking.program, booking.fit.group or None, list(booking.rooms),
-        is_imported, is_released,
-    )  # fmt: skip
+        booking.faculty_id,
+        booking.transaction_id,
+        booking.program,
+        booking.fit.group or None,
+        list(booking.rooms),
+        is_imported,
+        is_released,
+    )

@@ -102,10 +102,20 @@ async def _run_verify(data_dir: Path) -> tuple[dict[str, Any], int]:
     """Run `aulario log verify` and return its JSON output (empty if the log is unreadable) and exit status."""
     root = str(Path(ops.__file__).resolve().parents[1])
     process = await asyncio.create_subprocess_exec(
-        sys.executable, "-P", "-m", "ops.cli", "log", "verify", str(data_dir), "-o", "json",
-        stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.DEVNULL,
+        sys.executable,
+        "-P",
+        "-m",
+        "ops.cli",
+        "log",
+        "verify",
+        str(data_dir),
+        "-o",
+        "json",
+        stdin=asyncio.subprocess.DEVNULL,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.DEVNULL,
         env={**os.environ, "PYTHONPATH": os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])},
-    )  # fmt: skip
+    )
     try:
         async with asyncio.timeout(WITHIN_S):
             output, _ = await process.communicate()

@@ -92,9 +92,16 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         feeds = [feed for feed in all_feeds if (feed.subject, feed.name) == selection.feed_subject]
         defaults = {"error": None, "feed_url": None}
         return render_template(
-            request, "rooms/calendar.html", status, selection=selection, feeds=feeds, is_operator=is_operator,
-            has_feed_terms=bool(feed_terms(history)), is_zone_unknown=is_zone_unknown(), **defaults | values,
-        )  # fmt: skip
+            request,
+            "rooms/calendar.html",
+            status,
+            selection=selection,
+            feeds=feeds,
+            is_operator=is_operator,
+            has_feed_terms=bool(feed_terms(history)),
+            is_zone_unknown=is_zone_unknown(),
+            **defaults | values,
+        )
 
     @long_page_endpoint
     def show_calendar_page(request: Request) -> Response:

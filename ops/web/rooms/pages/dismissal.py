@@ -45,9 +45,15 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
     ) -> Response:
         when = meetings_in_words(schedule_of(follower.history, lifecycle.number).when, translations_for(request))
         return render_template(
-            request, "rooms/dismiss.html", 400 if error else 200, lifecycle=lifecycle, when=when, reason=reason,
-            error=error, back=_return_url(request, lifecycle),
-        )  # fmt: skip
+            request,
+            "rooms/dismiss.html",
+            400 if error else 200,
+            lifecycle=lifecycle,
+            when=when,
+            reason=reason,
+            error=error,
+            back=_return_url(request, lifecycle),
+        )
 
     async def show_form(request: Request) -> Response:
         lifecycle, _ = authorize(request)

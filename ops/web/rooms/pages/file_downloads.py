@@ -55,9 +55,13 @@ def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore)
             raise HTTPException(404, translate("rooms.no_term", term=stored.term))
         try:
             result = copy_file_with_rooms(
-                file.data, TermRequests(follower.history, stored.term), config.faculty_names(),
-                file.options, translate, lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
-            )  # fmt: skip
+                file.data,
+                TermRequests(follower.history, stored.term),
+                config.faculty_names(),
+                file.options,
+                translate,
+                lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
+            )
         except InvalidImportFile as error:
             raise HTTPException(400, f"{stored.name}: {import_error_in_words(error, translate)}") from None
         original = PurePath(stored.name)

@@ -55,12 +55,26 @@ REQUEST_FILES: Final = FileKind(
     "/pedir/lista",
     (request_rows.SECTIONS, request_rows.REQUEST_COLUMNS),
     (
-        request_rows.PROGRAM, request_rows.CODE, request_rows.GROUP, request_rows.CRN, fields.FACULTY, fields.SEATS,
-        fields.DAYS, fields.HOURS, fields.FROM, fields.UNTIL, request_rows.WEEKS, request_rows.DATES,
-        request_rows.CLASSROOMS, request_rows.LABS, request_rows.NEEDS, request_rows.PREFERENCES,
-        *request_rows.EXTRA_FIELDS, *request_rows.WEEKDAYS,
+        request_rows.PROGRAM,
+        request_rows.CODE,
+        request_rows.GROUP,
+        request_rows.CRN,
+        fields.FACULTY,
+        fields.SEATS,
+        fields.DAYS,
+        fields.HOURS,
+        fields.FROM,
+        fields.UNTIL,
+        request_rows.WEEKS,
+        request_rows.DATES,
+        request_rows.CLASSROOMS,
+        request_rows.LABS,
+        request_rows.NEEDS,
+        request_rows.PREFERENCES,
+        *request_rows.EXTRA_FIELDS,
+        *request_rows.WEEKDAYS,
     ),
-)  # fmt: skip
+)
 
 
 class UploadedFile(NamedTuple):
@@ -147,9 +161,10 @@ class ColumnChooser:
         # If only an option is missing, unchanged columns are detected again.
         lacks_option = code == "no_faculty" or (code == "no_end" and error.required_options is None)
         file = file._replace(
-            preselected_fields=error.columns.split(","), is_detected=lacks_option and file.columns is None,
+            preselected_fields=error.columns.split(","),
+            is_detected=lacks_option and file.columns is None,
             lacks_ends=lacks_ends,
-        )  # fmt: skip
+        )
         return await self._render_page(request, file, error)
 
     def _require_stored_file(self, request: Request, key: str) -> UploadedFile:
@@ -169,9 +184,15 @@ class ColumnChooser:
         names = dict(translate.table("lists.holds"))
         names |= {field: translate(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
         return render_template(
-            request, "rooms/import_columns.html", 200 if error is None else 400,
-            action=self._file_kind.path, key=self._uploaded_files.store(file), file=file, outline=outline,
+            request,
+            "rooms/import_columns.html",
+            200 if error is None else 400,
+            action=self._file_kind.path,
+            key=self._uploaded_files.store(file),
+            file=file,
+            outline=outline,
             choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._file_kind.fields}},
-            faculties=self._faculties(request), error=error and f"{file.name}: {import_error_in_words(error, translate)}",
+            faculties=self._faculties(request),
+            error=error and f"{file.name}: {import_error_in_words(error, translate)}",
             lacks_faculty=error is not None and error.diagnostic.code == "no_faculty",
-        )  # fmt: skip
+        )

@@ -69,9 +69,14 @@ class ImportView:
     """The values for the page of an import that is neither being planned nor sent."""
 
     def __init__(
-        self, job: ImportJob, config: ClusterConfig, follower: LogFollower, rooms: Collection[str],
-        person: SignedInUser | None, translate: Translations,
-    ) -> None:  # fmt: skip
+        self,
+        job: ImportJob,
+        config: ClusterConfig,
+        follower: LogFollower,
+        rooms: Collection[str],
+        person: SignedInUser | None,
+        translate: Translations,
+    ) -> None:
         self._import_job, self._follower, self._rooms, self._person, self._translate = (
             job,
             follower,
@@ -147,10 +152,14 @@ class ImportView:
         if request is None:
             return TableRow(result, "", self._unreadable_row_texts[id(result)], rooms, former_rooms)
         row = TableRow(
-            result, self._describe_request(request), "", rooms, former_rooms if result.kind != RowKind.NEW else "",
+            result,
+            self._describe_request(request),
+            "",
+            rooms,
+            former_rooms if result.kind != RowKind.NEW else "",
             numbers.get((request.faculty_id, result.transaction_id or "")),
             self._faculties.get(request.faculty_id, "") if self._shows_faculties else "",
-        )  # fmt: skip
+        )
         if (index := self._row_indexes.get(id(result))) is None:
             return row
         if result.kind in (RowKind.NEW, RowKind.UNPLACED):
@@ -238,6 +247,10 @@ class ImportView:
                 for result in (actual, previewed)
             )
             yield translate(
-                "wishes.other", line=request.line, program=section_name(request.program, request.fit), got=got,
-                shown=shown, why=cause.in_words(translate),
-            )  # fmt: skip
+                "wishes.other",
+                line=request.line,
+                program=section_name(request.program, request.fit),
+                got=got,
+                shown=shown,
+                why=cause.in_words(translate),
+            )

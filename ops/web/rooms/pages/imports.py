@@ -109,9 +109,16 @@ class _ImportPages:
     async def show_upload_form(self, request: Request, status: int = 200, **values: object) -> Response:
         term = request.query_params.get("periodo", self._map_builder.default_term)
         values = {
-            "error": None, "columns": None, "sheets": (), "first_day": None, "term": term,
-            "faculty_id": None, "apart": False, "whole_term": False, "list_name": "",
-        } | values  # fmt: skip
+            "error": None,
+            "columns": None,
+            "sheets": (),
+            "first_day": None,
+            "term": term,
+            "faculty_id": None,
+            "apart": False,
+            "whole_term": False,
+            "list_name": "",
+        } | values
         values["files"] = await downloadable_files(request, FileStore(self._directory))
         faculties = self._faculty_choices(request)
         return render_template(
@@ -133,18 +140,33 @@ class _ImportPages:
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
         read = partial(
-            read_requests, file.data, term, faculty_id=faculty_id, columns=file.columns, sheets=file.sheets,
-            apart=apart, first_day=first_day, details=term_details(self._follower.history, self._config, term),
+            read_requests,
+            file.data,
+            term,
+            faculty_id=faculty_id,
+            columns=file.columns,
+            sheets=file.sheets,
+            apart=apart,
+            first_day=first_day,
+            details=term_details(self._follower.history, self._config, term),
             duration=file.default_duration_minutes,
-        )  # fmt: skip
+        )
         try:
             parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
             return await self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
-                request, 400, error=f"{file.name}: {import_error_in_words(error, translate)}", columns=file.columns,
-                sheets=file.sheets, first_day=first_day, term=term, faculty_id=faculty_id, apart=apart,
-                whole_term="todo" in fields, list_name=list_name,
-            )  # fmt: skip
+                request,
+                400,
+                error=f"{file.name}: {import_error_in_words(error, translate)}",
+                columns=file.columns,
+                sheets=file.sheets,
+                first_day=first_day,
+                term=term,
+                faculty_id=faculty_id,
+                apart=apart,
+                whole_term="todo" in fields,
+                list_name=list_name,
+            )
         job = ImportJob(file.name, term, parsed_file, review=self.chooser.store_for_review(file, parsed_file))
         job.whole_term, job.options = "todo" in fields, job.options._replace(list_name=list_name)
         job.file = ImportFile(
@@ -203,10 +225,15 @@ class _ImportPages:
         person, rooms = current_user(request), {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
         view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
         return render_template(
-            request, "rooms/import_preview.html", job=job, is_busy=False, is_operator=operator_principal(person) is not None,
-            no_keys=", ".join(_forbidden_faculties(job, self._config, person)), **view.values(),
+            request,
+            "rooms/import_preview.html",
+            job=job,
+            is_busy=False,
+            is_operator=operator_principal(person) is not None,
+            no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
+            **view.values(),
             schedule_url=self._schedule_url(job.term),
-        )  # fmt: skip
+        )
 
     def _schedule_url(self, term: str) -> str:
         """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty."""

@@ -52,8 +52,13 @@ REQUESTS_NAMED: Final = 3
 """The number of requests whose changes a row of the list describes."""
 
 MOVES_HEADS: Final = (
-    "request.program", "week.group", "rooms.hours", "request.faculty", "log.room_before", "log.room_now",
-)  # fmt: skip
+    "request.program",
+    "week.group",
+    "rooms.hours",
+    "request.faculty",
+    "log.room_before",
+    "log.room_now",
+)
 
 
 class DescribedEvent(NamedTuple):
@@ -99,16 +104,24 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         events = filters.matching_events(_parse_optional_int(params.get("antes", "")), EVENTS + 1)
         seq = _parse_event_number(params.get("evento", str(last)), last, translate)
         return render_template(
-            request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, filters=filters,
+            request,
+            "rooms/log.html",
+            last=last,
+            seq=seq,
+            kinds=KINDS,
+            filters=filters,
             faculties=ordered_faculties(follower.history.faculties, follower.history),
             events=[_event_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
             day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
-            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=filters.url_prefix(PATH),
+            older=events[EVENTS - 1].seq if len(events) > EVENTS else None,
+            address=filters.url_prefix(PATH),
             after=await _room_map_at_event(seq, follower, map_builder, translate) if seq else None,
-            proof=verifier.worst_result(), is_proving=verifier.is_verifying, verify_command=_format_verify_command(verifier),
+            proof=verifier.worst_result(),
+            is_proving=verifier.is_verifying,
+            verify_command=_format_verify_command(verifier),
             may_undo=principal_for_undo(current_user(request), follower.history, seq) is not None,
             import_id=_undoable_import_id(request, follower, seq),
-        )  # fmt: skip
+        )
 
     @download_endpoint
     def download_moves(request: Request) -> Response:
@@ -230,9 +243,14 @@ async def _room_map_at_event(
         changed_rooms.update(rooms)
         sentences = [translate("log.by_hour", rooms=abbreviate_room_ids(rooms))]
     return RoomsAtEvent(
-        described, digest, term, buildings=group_rooms_by_building(room_map, translate), changed=changed_rooms, changes=sentences,
+        described,
+        digest,
+        term,
+        buildings=group_rooms_by_building(room_map, translate),
+        changed=changed_rooms,
+        changes=sentences,
         has_moves=bool(moves),
-    )  # fmt: skip
+    )
 
 
 def _state_changes(

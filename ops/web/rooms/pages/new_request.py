@@ -306,9 +306,14 @@ def _build_request(
         details=_parse_details_field(values),
     )
     return ProgramRequest(
-        clean_text(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
-        transaction_id=values["id"], partial=bool(values["menos"]), fit=requirements,
-    )  # fmt: skip
+        clean_text(values["programa"]),
+        int(values["salones"] or 0),
+        int(values["laboratorios"] or 0),
+        term,
+        transaction_id=values["id"],
+        partial=bool(values["menos"]),
+        fit=requirements,
+    )
 
 
 def _requested_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Requirements:

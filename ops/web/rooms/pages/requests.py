@@ -55,10 +55,13 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         before = params.get("antes", "")
         faculties = ordered_faculties(history.faculties, history)
         search = partial(
-            requests.search, text=filters["programa"], today=today(),
-            term=filters["periodo"] or None, limit=SHOWN + 1,
+            requests.search,
+            text=filters["programa"],
+            today=today(),
+            term=filters["periodo"] or None,
+            limit=SHOWN + 1,
             faculty_ids=[int(filters["facultad"])] if filters["facultad"] in map(str, faculties) else None,
-        )  # fmt: skip
+        )
         results = [filters["resultado"]] if filters["resultado"] in RESULTS else None
         lifecycles = search(results=results, before=int(before) if _is_number(before) else None)
         own_faculty_ids = {

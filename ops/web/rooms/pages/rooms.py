@@ -57,12 +57,21 @@ _MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
 """The query parameters that only the map has. Links from earlier releases select it with them."""
 
 _COLUMNS: Final = (
-    "rooms.building", "rooms.room", "rooms.kind", "rooms.seats", "rooms.state", "request.program", "request.faculty",
-)  # fmt: skip
+    "rooms.building",
+    "rooms.room",
+    "rooms.kind",
+    "rooms.seats",
+    "rooms.state",
+    "request.program",
+    "request.faculty",
+)
 _OPTIONAL_COLUMNS: Final = (
-    ("rooms.kept_for",), ("week.group", "rooms.hours"), ("placements.also",), ("placements.dates",),
+    ("rooms.kept_for",),
+    ("week.group", "rooms.hours"),
+    ("placements.also",),
+    ("placements.dates",),
     ("placements.closed",),
-)  # fmt: skip
+)
 """Groups of table columns, by translation key. A group appears if its last column has a value in any row."""
 
 
@@ -181,8 +190,10 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         return table_download(room_map.term, request.url.path, headings, rows)
 
     return [
-        Route("/aulas", show_rooms_page), Route("/aulas/tabla", show_room_table), *(Route(f"/aulas.{kind}", download_room_table) for kind in EXPORTS),
-    ]  # fmt: skip
+        Route("/aulas", show_rooms_page),
+        Route("/aulas/tabla", show_room_table),
+        *(Route(f"/aulas.{kind}", download_room_table) for kind in EXPORTS),
+    ]
 
 
 def _booking_form_url(room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> str:
@@ -213,9 +224,12 @@ def _parse_room_filter(request: Request) -> RoomFilter:
 
 
 def _build_room_table(
-    follower: LogFollower, room_map: RoomMap, bookings: Mapping[str, Sequence[Booking]], translate: Translations,
+    follower: LogFollower,
+    room_map: RoomMap,
+    bookings: Mapping[str, Sequence[Booking]],
+    translate: Translations,
     search: RoomFilter,
-) -> tuple[Sequence[str], Sequence[Sequence[object]]]:  # fmt: skip
+) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
     """Return the header and rows of the table of matching rooms, with one row per room and occupant.
 
     Which optional columns appear does not depend on the search's text.
@@ -243,11 +257,14 @@ def _build_room_table(
 def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
     room = cell.room
     return {
-        "rooms.building": room.building, "rooms.room": room.id, "rooms.kind": translate.table("rooms.kinds")[room.kind],
-        "rooms.seats": room.seats, "rooms.state": translate.table("rooms.states")[cell.display_state],
+        "rooms.building": room.building,
+        "rooms.room": room.id,
+        "rooms.kind": translate.table("rooms.kinds")[room.kind],
+        "rooms.seats": room.seats,
+        "rooms.state": translate.table("rooms.states")[cell.display_state],
         "rooms.kept_for": "; ".join(map(str, room.kept_for)),
         "placements.closed": closure_in_words(cell.closure, translate) if cell.closure else "",
-    }  # fmt: skip
+    }
 
 
 def _booking_cells(follower: LogFollower, booking: Booking, translate: Translations) -> dict[str, object]:
@@ -255,10 +272,13 @@ def _booking_cells(follower: LogFollower, booking: Booking, translate: Translati
     assert lifecycle is not None, "every booking belongs to a request"
     hours, dates = _describe_hours_and_dates(dated_times, translate)
     return {
-        "request.program": lifecycle.program, "request.faculty": lifecycle.faculty, "week.group": lifecycle.group,
+        "request.program": lifecycle.program,
+        "request.faculty": lifecycle.faculty,
+        "week.group": lifecycle.group,
         "rooms.hours": hours,
-        "placements.also": "; ".join(lifecycle.fit.also if lifecycle.fit else ()), "placements.dates": dates,
-    }  # fmt: skip
+        "placements.also": "; ".join(lifecycle.fit.also if lifecycle.fit else ()),
+        "placements.dates": dates,
+    }
 
 
 def _search_query_string(room_map: RoomMap, map_builder: RoomMapBuilder, search: RoomFilter) -> str:

@@ -44,12 +44,15 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
         cluster_status, translate = await status_cache.get_status(), translations_for(request)
         rows = list(_process_rows(cluster_status, translate))
         return render_template(
-            request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
+            request,
+            "rooms/system.html",
+            rows=rows,
+            silent=[row for row in rows if not row.is_alive],
             summary=_cluster_headline(cluster_status.answers["servers"], follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),
             failovers=last_failovers(follower.history, translate),
             is_operator=operator_principal(current_user(request)) is not None,
-        )  # fmt: skip
+        )
 
     return [Route("/sistema", show_system_page)]
 
@@ -96,9 +99,15 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
         role = role if node["alive"] else "silent"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(
-            translate("system.server", name=node["name"]), node["alive"], translate(f"system.roles.{role}"),
-            node["epoch"], node["seq"], lag, seen_us.get(process_label(node)), has_log=True,
-        )  # fmt: skip
+            translate("system.server", name=node["name"]),
+            node["alive"],
+            translate(f"system.roles.{role}"),
+            node["epoch"],
+            node["seq"],
+            lag,
+            seen_us.get(process_label(node)),
+            has_log=True,
+        )
 
 
 def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:

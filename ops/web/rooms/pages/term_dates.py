@@ -65,11 +65,19 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             for effect in _saved_effects(follower.history, request.query_params.get("evento", ""))
         ]
         return render_template(
-            request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
-            breaks=breaks, error=error, typed=form_values or {}, is_saved="hecho" in request.query_params and not error,
-            effects=effects, steps=first_steps(current_user(request), follower.history, map_builder, term),
+            request,
+            "rooms/term_dates.html",
+            200 if error is None else 400,
+            term=term,
+            calendar=calendar,
+            breaks=breaks,
+            error=error,
+            typed=form_values or {},
+            is_saved="hecho" in request.query_params and not error,
+            effects=effects,
+            steps=first_steps(current_user(request), follower.history, map_builder, term),
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
-        )  # fmt: skip
+        )
 
     async def save_dates(request: Request) -> Response:
         term, form, translate, person = (

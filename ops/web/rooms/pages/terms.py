@@ -135,14 +135,21 @@ def build_routes(
         effects = None if room_import.catalog is None else preview_catalog(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else requests_losing_rooms(history, upload.term, room_import.catalog)
         return render_template(
-            request, "rooms/room_list.html", upload=upload, columns=translate_column_mapping(room_import.columns, translate),
-            buildings=_building_rows(room_import.rooms), effects=effects, seq=history.seq,
+            request,
+            "rooms/room_list.html",
+            upload=upload,
+            columns=translate_column_mapping(room_import.columns, translate),
+            buildings=_building_rows(room_import.rooms),
+            effects=effects,
+            seq=history.seq,
             losing=list(map(follower.requests.lifecycle_of, losing)),
-            changes=_summarize_room_changes(old_rooms, room_import.rooms, effects.renamed if effects else {}) if old_rooms else (),
+            changes=_summarize_room_changes(old_rooms, room_import.rooms, effects.renamed if effects else {})
+            if old_rooms
+            else (),
             notes=diagnostics_in_words(room_import.notes, translate),
             problems=diagnostics_in_words(room_import.problems, translate),
             is_operator=operator_principal(current_user(request)) is not None,
-        )  # fmt: skip
+        )
 
     async def apply_room_list(request: Request) -> Response:
         form, upload, person = await read_form(request), uploads.get(request.path_params["key"]), current_user(request)
@@ -172,9 +179,13 @@ def build_routes(
         if term is None:
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
         return render_template(
-            request, "rooms/close_term.html", term=term, groups=len(follower.campus.timed_requests(name)),
-            id=request.query_params.get("id") or str(uuid4()), is_wrong="mal" in request.query_params,
-        )  # fmt: skip
+            request,
+            "rooms/close_term.html",
+            term=term,
+            groups=len(follower.campus.timed_requests(name)),
+            id=request.query_params.get("id") or str(uuid4()),
+            is_wrong="mal" in request.query_params,
+        )
 
     async def close_term(request: Request) -> Response:
         form, person = await read_form(request), current_user(request)

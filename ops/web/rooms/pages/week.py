@@ -142,12 +142,16 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
         )
         common_values: dict[str, Any] = {
-            "room_map": room_map, "name": name, "extent": extent, "duration_classes": duration_css_classes,
-            "address": _timetable_query_string(room_map, map_builder, kind, name), "also": partial(further_names, history),
+            "room_map": room_map,
+            "name": name,
+            "extent": extent,
+            "duration_classes": duration_css_classes,
+            "address": _timetable_query_string(room_map, map_builder, kind, name),
+            "also": partial(further_names, history),
             "title_of": lambda meeting: requirements_of(history, meeting).title,
             "notes": partial(_timetable_notes, history, room_map, translate),
             "footnotes_of": partial(_date_footnotes, bookings, translate),
-        }  # fmt: skip
+        }
         by_room = defaultdict[str, list[Meeting]](list)
         for meeting in meetings:
             by_room[meeting.room.id].append(meeting)
@@ -164,9 +168,16 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         }
         corrections = allowed_room_corrections(request, room_map.term, cells[0].room.id) if kind == ROOM else ()
         return render_template(
-            request, "rooms/week.html", sheets=sheets, first=today, date=day_of(int(now.timestamp()) * 1_000_000),
-            buildings=buildings, is_program=kind == PROGRAM, corrections=corrections, **common_values,
-        )  # fmt: skip
+            request,
+            "rooms/week.html",
+            sheets=sheets,
+            first=today,
+            date=day_of(int(now.timestamp()) * 1_000_000),
+            buildings=buildings,
+            is_program=kind == PROGRAM,
+            corrections=corrections,
+            **common_values,
+        )
 
     return [Route(PATH, show_week_page), *_build_download_routes(follower, map_builder)]
 
@@ -178,9 +189,14 @@ def _filtered_meetings(
     if not room_map.has_begun:
         return ()
     return weekly_timetable(
-        history, room_map.term, room=filters.get(ROOM), building=filters.get(BUILDING), program=filters.get(PROGRAM),
-        today=room_map.today, with_past=room_map.today is None,
-    )  # fmt: skip
+        history,
+        room_map.term,
+        room=filters.get(ROOM),
+        building=filters.get(BUILDING),
+        program=filters.get(PROGRAM),
+        today=room_map.today,
+        with_past=room_map.today is None,
+    )
 
 
 def _date_footnotes(
@@ -231,9 +247,14 @@ def _build_week_timetable(
     all_week_names = [meeting.room.id if cell is None else meeting.program for meeting in all_week]
     groups, minutes = _weekly_use(by_hour)
     return WeekTimetable(
-        name, columns, groups=groups, minutes=minutes, all_week=abbreviate_room_ids(all_week_names) or "",
-        rooms=len({meeting.room.id for meeting in by_hour}), cell=cell,
-    )  # fmt: skip
+        name,
+        columns,
+        groups=groups,
+        minutes=minutes,
+        all_week=abbreviate_room_ids(all_week_names) or "",
+        rooms=len({meeting.room.id for meeting in by_hour}),
+        cell=cell,
+    )
 
 
 def _weekly_use(meetings: Sequence[Meeting]) -> tuple[int, int]:

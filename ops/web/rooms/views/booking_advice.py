@@ -89,9 +89,13 @@ def describe_room_problems(
 def prefilled_form_url(lifecycle: RequestLifecycle) -> str:
     """Return the URL of the request form (`ops.web.rooms.pages.new_request`), prefilled from this request."""
     params = {
-        "facultad": lifecycle.faculty_id, "programa": lifecycle.program, "salones": lifecycle.asked_classrooms,
-        "laboratorios": lifecycle.asked_labs, "periodo": lifecycle.term, "menos": "1" if lifecycle.partial else "",
-    }  # fmt: skip
+        "facultad": lifecycle.faculty_id,
+        "programa": lifecycle.program,
+        "salones": lifecycle.asked_classrooms,
+        "laboratorios": lifecycle.asked_labs,
+        "periodo": lifecycle.term,
+        "menos": "1" if lifecycle.partial else "",
+    }
     requirements = lifecycle.requirements
     seats, needs, wishes, hours, group, weeks, *_ = requirements
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}

@@ -155,9 +155,7 @@ class BookingForm:
         matches = matches or [room for room in rooms if normalize_name(room.id) == normalize_name(name)]
         if name and len(matches) == 1:
             return matches[0]
-        self.errors["aula"] = self._translate(
-            "book.wrong.no_such_room" if name else "book.wrong.no_room", room=name
-        )
+        self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
         return None
 
     def _validate_text_fields(self) -> None:

@@ -21,9 +21,11 @@ def scope_from_form(fields: Mapping[str, object]) -> CorrectionScope:
 
 
 def scope_template_context(
-    fields: Mapping[str, object], calendar: TermCalendar | None, translate: Translations,
+    fields: Mapping[str, object],
+    calendar: TermCalendar | None,
+    translate: Translations,
     requirements: Requirements | None = None,
-) -> dict[str, Any]:  # fmt: skip
+) -> dict[str, Any]:
     """Return the values of `whole_term.html`, which is empty if the term, or the one booking, has no past."""
     day = today()
     has_past = calendar is not None and calendar.has_past_days(day)

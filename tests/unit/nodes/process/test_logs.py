@@ -26,8 +26,13 @@ def test_log_file_has_one_json_object_per_line_with_the_bound_fields(tmp_path: P
         logs.logger().warning("sin aulas", term="2025-2")
     first, second = map(json.loads, path.read_text(encoding="utf-8").splitlines())
     assert {key: first[key] for key in ("event", "level", "node", "process", "epoch", "seq")} == {
-        "event": "ready", "level": "info", "node": "a", "process": "server", "epoch": 3, "seq": 17,
-    }  # fmt: skip
+        "event": "ready",
+        "level": "info",
+        "node": "a",
+        "process": "server",
+        "epoch": 3,
+        "seq": 17,
+    }
     assert first["ts"].endswith("Z")
     assert second["level"] == "warning"
 

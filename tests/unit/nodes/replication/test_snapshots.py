@@ -141,10 +141,13 @@ def test_damaged_snapshot_is_rejected_or_restores_the_same_state(log: LmdbLog, f
 @pytest.mark.parametrize(
     ("change", "why"),
     [
-        ("missing", "there is no snapshot"), ("unsigned", "is not signed by"), ("signed by b", "is not signed by"),
-        ("other layout", "the snapshot has format"), ("other log", "belongs to another log"),
+        ("missing", "there is no snapshot"),
+        ("unsigned", "is not signed by"),
+        ("signed by b", "is not signed by"),
+        ("other layout", "the snapshot has format"),
+        ("other log", "belongs to another log"),
     ],
-)  # fmt: skip
+)
 def test_only_a_snapshot_of_this_log_and_server_is_used(
     config: ClusterConfig, log: LmdbLog, files: SnapshotFiles, change: str, why: str, tmp_path: Path
 ) -> None:

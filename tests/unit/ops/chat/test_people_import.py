@@ -19,7 +19,7 @@ from ops.chat.people_import import UnknownNameColumn, read_people
         ("Código,Apellidos,Nombres,Programa\n1,Ruiz  Paz,Ana,Biología\n2,,,\n", {"Ana Ruiz Paz": ["Biología"]}),
         ("Student\tMail\tGroups\nAna\tana@example.org\tBiología, Avisos\n", {"Ana": ["Biología", "Avisos"]}),
     ],
-)  # fmt: skip
+)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 def test_people_and_their_groups_are_read_from_a_csv_file(
     text: str, people: dict[str, list[str]], encoding: str

@@ -173,10 +173,12 @@ def test_validate_warns_about_an_empty_file(tmp_path: Path, text: str) -> None:
 @pytest.mark.parametrize(
     ("day", "term"),
     [
-        (date(2026, 1, 1), "2026-1"), (date(2026, 6, 30), "2026-1"),
-        (date(2026, 7, 1), "2026-2"), (date(2026, 12, 31), "2026-2"),
+        (date(2026, 1, 1), "2026-1"),
+        (date(2026, 6, 30), "2026-1"),
+        (date(2026, 7, 1), "2026-2"),
+        (date(2026, 12, 31), "2026-2"),
     ],
-)  # fmt: skip
+)
 def test_term_is_named_after_its_half_of_the_year(day: date, term: str) -> None:
     assert term_name_for_date(day) == term
 

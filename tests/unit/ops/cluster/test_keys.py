@@ -61,9 +61,16 @@ def rows_by_principal(directory: Path) -> dict[str, dict[str, object]]:
 def test_init_creates_keys_for_every_principal_and_list_shows_them(cluster: Path) -> None:
     rows = rows_by_principal(cluster)
     assert list(rows) == [
-        "auditor:local", "faculty:1", "operator:local", "program:1/*", "server:a", "server:b", "web:a", "web:b",
+        "auditor:local",
+        "faculty:1",
+        "operator:local",
+        "program:1/*",
+        "server:a",
+        "server:b",
+        "web:a",
+        "web:b",
         "witness",
-    ]  # fmt: skip
+    ]
     assert all((row["allowed"], row["secret"], row["problem"]) == (True, True, None) for row in rows.values())
     assert all(Path(str(row["file"])).exists() for row in rows.values())
     table = keys(cluster, "list")
@@ -77,11 +84,13 @@ def test_output_never_contains_a_secret_key(cluster: Path) -> None:
     secrets = [load_secret(cluster / "keys", owner).curve_secret.decode() for owner in (server("a"), faculty(1))]
     output = "".join(
         [
-            keys(cluster, "list", "-o", "json"), aulario("config", "show", "--dir", cluster).stdout,
-            aulario("config", "show", "--dir", cluster, "-o", "json").stdout, keys(cluster, "rotate", "server:a"),
+            keys(cluster, "list", "-o", "json"),
+            aulario("config", "show", "--dir", cluster).stdout,
+            aulario("config", "show", "--dir", cluster, "-o", "json").stdout,
+            keys(cluster, "rotate", "server:a"),
             refused(cluster, 1, "allow", cluster / "keys/secret/faculty-1.toml"),
         ]
-    )  # fmt: skip
+    )
     assert 'keys = "keys"' in output
     assert not any(secret in output for secret in secrets)
 
@@ -105,9 +114,10 @@ def test_key_created_on_one_host_is_allowed_and_revoked_on_another(cluster: Path
         rows_by_principal(cluster)["operator:ana"]["secret"],
     ) == (True, False)
     assert keys(cluster, "revoke", "operator:ana").splitlines() == [
-        f"revoked: operator:ana {fingerprint}", "next, on every other host of this cluster:",
+        f"revoked: operator:ana {fingerprint}",
+        "next, on every other host of this cluster:",
         f"  aulario keys revoke operator:ana --key {fingerprint} --dir {cluster}",
-    ]  # fmt: skip
+    ]
     assert "operator:ana" not in rows_by_principal(cluster)
     assert refused(cluster, 1, "revoke", "operator:ana") == (
         f"Error: no key of operator:ana is allowed in {cluster}/keys/allowed\n"
@@ -171,9 +181,11 @@ def test_suggested_command_repairs_a_damaged_secret_key(cluster: Path) -> None:
     old = fingerprint_of(cluster)
     (cluster / "keys/secret/program-1-all.toml").write_text("")
     (problem,) = [str(row["problem"]) for row in rows(cluster) if row["problem"]]
-    assert problem.endswith("program-1-all.toml is not a valid key file: it must have created, curve_public, "
-                            "curve_secret, principal and nothing else; restore it, or create new keys: "
-                            "aulario keys rotate 'program:1/*'")  # fmt: skip
+    assert problem.endswith(
+        "program-1-all.toml is not a valid key file: it must have created, curve_public, "
+        "curve_secret, principal and nothing else; restore it, or create new keys: "
+        "aulario keys rotate 'program:1/*'"
+    )
     assert f"revoked: program:1/* {old}" in keys(cluster, *shlex.split(problem.rpartition("aulario keys ")[2]))
     assert all(row["problem"] is None for row in rows(cluster))
 
@@ -183,9 +195,11 @@ def test_group_writable_keys_directory_blocks_changes_and_is_reported(cluster: P
     directory.chmod(0o770)
     message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run `chmod go-w"
     commands: tuple[tuple[str | Path, ...], ...] = (
-        ("new", "operator:ana"), ("rotate", "server:a"), ("revoke", "server:a"),
+        ("new", "operator:ana"),
+        ("rotate", "server:a"),
+        ("revoke", "server:a"),
         ("allow", next((directory / "allowed").glob("server-a.*"))),
-    )  # fmt: skip
+    )
     for command in commands:
         assert refused(cluster, 1, *command).startswith(f"Error: {message}")
     assert [row["problem"] for row in rows(cluster) if str(row["problem"]).startswith(message)]
@@ -235,9 +249,16 @@ def test_revoke_without_keys_directory_fails_and_creates_nothing(cluster: Path) 
     )
     assert not (cluster / "keys").exists()
     assert rows(cluster) == [
-        {"principal": None, "fingerprint": None, "created": None, "allowed": False, "secret": False, "file": None,
-         "problem": f"{cluster}/keys/allowed is missing; no keys are allowed"}
-    ]  # fmt: skip
+        {
+            "principal": None,
+            "fingerprint": None,
+            "created": None,
+            "allowed": False,
+            "secret": False,
+            "file": None,
+            "problem": f"{cluster}/keys/allowed is missing; no keys are allowed",
+        }
+    ]
 
 
 def test_list_reports_each_problem_with_key_files(cluster: Path) -> None:
@@ -330,14 +351,21 @@ def test_key_change_is_reported_on_stderr_if_stdout_is_full(cluster: Path, tmp_p
     public = new_keys(faculty(2), "2001-01-01T00:00:00Z").public
     save_public(tmp_path, public)
     argument = {
-        "new": "operator:ana", "allow": str(public_directory(tmp_path) / public_key_file_name(public)),
-        "revoke": "faculty:1", "rotate": "server:a",
-    }[verb]  # fmt: skip
+        "new": "operator:ana",
+        "allow": str(public_directory(tmp_path) / public_key_file_name(public)),
+        "revoke": "faculty:1",
+        "rotate": "server:a",
+    }[verb]
     with open("/dev/full", "wb") as full:
         result = subprocess.run(
             [sys.executable, "-m", "ops.cli", "keys", verb, argument, "--dir", str(cluster)],
-            cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True, check=False, timeout=WITHIN_S,
-        )  # fmt: skip
+            cwd=REPOSITORY,
+            stdout=full,
+            stderr=subprocess.PIPE,
+            text=True,
+            check=False,
+            timeout=WITHIN_S,
+        )
     assert result.returncode == 3
     owner = "faculty:2" if verb == "allow" else argument
     assert re.search(rf"lost: .*{owner}.* [0-9a-f]{{16}}", result.stderr), result.stderr

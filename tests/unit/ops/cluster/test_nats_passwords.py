@@ -36,9 +36,14 @@ def test_status_masks_passwords_and_tokens(tmp_path: Path, url: str, masked: str
 
 @pytest.mark.parametrize(
     "urls",
-    ['"nats://a:s3cret@n"', '["http://a:s3cret@n"]', '["a:s3cret@n"]', '["nats://a:[s3cret]@n"]',
-     '["nats://a:s3cret/x@n"]'],
-)  # fmt: skip
+    [
+        '"nats://a:s3cret@n"',
+        '["http://a:s3cret@n"]',
+        '["a:s3cret@n"]',
+        '["nats://a:[s3cret]@n"]',
+        '["nats://a:s3cret/x@n"]',
+    ],
+)
 def test_an_invalid_url_is_not_quoted(tmp_path: Path, urls: str) -> None:
     path = tmp_path / "aulario.toml"
     path.write_text(f"[engine]\nurls = {urls}\n")

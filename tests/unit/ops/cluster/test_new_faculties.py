@@ -17,16 +17,23 @@ def new_cluster(directory, **options):
     return prepare_cluster(directory, overrides={}, **{"faculties": 2, "base_port": 20_000} | options)
 
 
-@pytest.mark.parametrize(("unknown", "new", "typos"), [
-    ({"CALS": 3, "CEMS": 2, "CESS": 1}, ["CALS", "CEMS", "CESS"], {}),
-    ({"Ingeneria": 1, "Facultad de Cienicas": 1}, [], {"Ingeneria": "Ingeniería", "Facultad de Cienicas": "Ciencias"}),
-    ({"Nursng": 1, "Nursing": 9, "NURSING ": 2}, ["Nursing"], {"Nursng": "Nursing"}),
-    ({"College of Arts": 2, "College of Law": 1}, ["College of Arts", "College of Law"], {}),
-    ({"Campus A": 2, "Campus B": 1, "Zone10": 1, "Zone11": 1}, ["Campus A", "Campus B", "Zone10", "Zone11"], {}),
-    ({"Ciencias Sociales": 1}, ["Ciencias Sociales"], {}),
-    ({"": 1, "99": 1, "--": 1, "x" * 201: 1}, [], {}),
-    ({"Arts\ufe0f": 2, "Arts": 1, "CAS\ufe0f": 1}, ["Arts"], {}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("unknown", "new", "typos"),
+    [
+        ({"CALS": 3, "CEMS": 2, "CESS": 1}, ["CALS", "CEMS", "CESS"], {}),
+        (
+            {"Ingeneria": 1, "Facultad de Cienicas": 1},
+            [],
+            {"Ingeneria": "Ingeniería", "Facultad de Cienicas": "Ciencias"},
+        ),
+        ({"Nursng": 1, "Nursing": 9, "NURSING ": 2}, ["Nursing"], {"Nursng": "Nursing"}),
+        ({"College of Arts": 2, "College of Law": 1}, ["College of Arts", "College of Law"], {}),
+        ({"Campus A": 2, "Campus B": 1, "Zone10": 1, "Zone11": 1}, ["Campus A", "Campus B", "Zone10", "Zone11"], {}),
+        ({"Ciencias Sociales": 1}, ["Ciencias Sociales"], {}),
+        ({"": 1, "99": 1, "--": 1, "x" * 201: 1}, [], {}),
+        ({"Arts\ufe0f": 2, "Arts": 1, "CAS\ufe0f": 1}, ["Arts"], {}),
+    ],
+)
 def test_unknown_names_are_split_into_new_faculties_and_typos(unknown, new, typos):
     assert FacultyResolver({1: "Ingeniería", 2: "Ciencias", 3: "CAS"}).split_unknown(unknown) == (new, typos)
 
@@ -54,7 +61,9 @@ def test_faculties_are_grouped_to_fit_the_open_file_limit(monkeypatch):
     separate = {f"faculty-{number}": ["faculty", str(number), "--dir", "d"] for number in range(1, 6)}
     commands, members = launcher.group_faculties_into_processes(separate, shared=True)
     assert {name: arguments[1:-2] for name, arguments in commands.items()} == {
-        "faculties": ["1", "2"], "faculties-3": ["3", "4"], "faculty-5": ["5"],
-    }  # fmt: skip
+        "faculties": ["1", "2"],
+        "faculties-3": ["3", "4"],
+        "faculty-5": ["5"],
+    }
     assert members == {"faculties": ["faculty-1", "faculty-2"], "faculties-3": ["faculty-3", "faculty-4"]}
     assert launcher.group_faculties_into_processes(separate, shared=False) == (separate, {})

@@ -247,8 +247,11 @@ def test_a_child_dies_with_its_parent(cluster: Path) -> None:
     )
     parent = subprocess.Popen(
         [sys.executable, "-c", code, str(cluster)],
-        cwd=REPOSITORY, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-    )  # fmt: skip
+        cwd=REPOSITORY,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     with parent:
         assert parent.stdout is not None
         child = int(parent.stdout.readline())

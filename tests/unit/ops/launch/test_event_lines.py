@@ -21,9 +21,15 @@ class Console:
     def status(self, name, **fields):
         newest = self.epochs[-1]
         return {
-            "name": name, "active": name == newest["primary"], "ready": True, "epoch": newest["epoch"],
-            "waits_for": None, "recent_epochs": self.epochs, "recent_alerts": self.alerts, **fields,
-        }  # fmt: skip
+            "name": name,
+            "active": name == newest["primary"],
+            "ready": True,
+            "epoch": newest["epoch"],
+            "waits_for": None,
+            "recent_epochs": self.epochs,
+            "recent_alerts": self.alerts,
+            **fields,
+        }
 
     def poll(self, servers, seconds=0.5, **fields):
         """Let the named servers respond twice a second, and return the lines printed meanwhile."""
@@ -37,9 +43,14 @@ class Console:
 
 def epoch(number, cause, primary, in_sync, silence_ms=0, promote_ms=0):
     return {
-        "epoch": number, "ts_us": number, "cause": cause, "primary": primary, "in_sync": list(in_sync),
-        "silence_ms": silence_ms, "promote_ms": promote_ms,
-    }  # fmt: skip
+        "epoch": number,
+        "ts_us": number,
+        "cause": cause,
+        "primary": primary,
+        "in_sync": list(in_sync),
+        "silence_ms": silence_ms,
+        "promote_ms": promote_ms,
+    }
 
 
 def alert(seq, code="NOT_ENOUGH_ROOMS", term="2026-2"):

@@ -169,8 +169,9 @@ def test_missing_log_of_a_configured_server_is_an_integrity_error(history: Path)
     for command in (("log", "verify", data_dir), ("log", "tail", data_dir), ("audit", "check", data_dir)):
         missing = aulario(*command)
         assert (missing.returncode, missing.stderr) == (
-            4, f"Error: there is no log in {data_dir}: the log of this server was lost or never created\n",
-        )  # fmt: skip
+            4,
+            f"Error: there is no log in {data_dir}: the log of this server was lost or never created\n",
+        )
     shutil.rmtree(data_dir)
     audit = aulario("audit", "check", "--dir", history)
     assert (audit.returncode, audit.stderr) == (4, f"Error: there is no log in {data_dir}\n")
@@ -297,11 +298,14 @@ def accepted(history: Path) -> dict[str, Any]:
     events = json_lines(aulario("log", "export", history / "server-a", "-o", "json").stdout)
     reserved, confirmed = events[-2:]
     return {
-        "faculty_id": confirmed["body"]["faculty_id"], "transaction_id": "t1", "status": "ACCEPTED",
+        "faculty_id": confirmed["body"]["faculty_id"],
+        "transaction_id": "t1",
+        "status": "ACCEPTED",
         "recibo": {"epoch": confirmed["epoch"], "seq": confirmed["seq"], "hash": confirmed["hash"], "copias": 2},
         "aulas": reserved["body"]["classrooms"],
-        "laboratorios": reserved["body"]["labs"], "moviles": reserved["body"]["mobile"],
-    }  # fmt: skip
+        "laboratorios": reserved["body"]["labs"],
+        "moviles": reserved["body"]["mobile"],
+    }
 
 
 def checked_against(history: Path, *results: dict[str, Any]) -> tuple[int, dict[str, Any], str]:

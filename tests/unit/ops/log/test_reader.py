@@ -39,9 +39,15 @@ ENDINGS = [
 def started(*arguments: object) -> Iterator[subprocess.Popen[str]]:
     """Start a command in its own process group, and kill the group if the test fails."""
     with subprocess.Popen(
-        [sys.executable, *map(str, arguments)], cwd=REPOSITORY, env=environ(), text=True, process_group=0,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, preexec_fn=partial(die_with_parent, os.getpid()),
-    ) as process:  # fmt: skip
+        [sys.executable, *map(str, arguments)],
+        cwd=REPOSITORY,
+        env=environ(),
+        text=True,
+        process_group=0,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        preexec_fn=partial(die_with_parent, os.getpid()),
+    ) as process:
         try:
             yield process
         except BaseException:
@@ -166,12 +172,16 @@ def test_killed_reader_child_is_not_reported_as_log_damage(history: Path) -> Non
         assert wait_for_exit(process) == (128 + signal.SIGKILL, "", "")
 
 
-@pytest.mark.parametrize(("other_batches", "common_seq"), [
-    (chain(4), 12),
-    (chain(2), 6),
-    ([], 0),
-    ([*(first := chain(2)), *chain(3, head_of(first[-1]), epoch=2)], 6),
-], ids=["the same", "shorter", "empty", "another end"])  # fmt: skip
+@pytest.mark.parametrize(
+    ("other_batches", "common_seq"),
+    [
+        (chain(4), 12),
+        (chain(2), 6),
+        ([], 0),
+        ([*(first := chain(2)), *chain(3, head_of(first[-1]), epoch=2)], 6),
+    ],
+    ids=["the same", "shorter", "empty", "another end"],
+)
 def test_common_prefix_ends_where_a_log_ends_or_differs(
     tmp_path: Path, other_batches: Sequence[Batch], common_seq: int
 ) -> None:

@@ -167,8 +167,10 @@ def test_a17_since_shows_the_difference_between_two_points(cluster):
     assert changes("--since", GRANTED_SEQ, "--room", C3) == [swap]
     assert changes("--since", 0, "--program", "Biology") == []
     assert [(change[0], change[3]) for change in changes("--since", 0, "--program", "Biology", "--all")] == [
-        ("added", [C2]), ("moved", [C3]), ("released", []),
-    ]  # fmt: skip
+        ("added", [C2]),
+        ("moved", [C3]),
+        ("released", []),
+    ]
     table = aulario("replay", "--dir", cluster, "--since", GRANTED_SEQ, "--at", MOVED_SEQ).stdout
     assert re.search(rf"moved .* Algebra +{C1} +{C9} +2025-08-04 09:30:20 +operator:ana +repair", table)
 

@@ -86,9 +86,16 @@ def test_audit_accepts_a_results_file_with_every_kind_of_reply(results: SavedRes
     findings = results.check(*results.lines.values(), {"faculty_id": 1, "transaction_id": "t9", "status": "UNKNOWN"})
     assert findings["ok"]
     assert findings["receipts"] == {
-        "accepted": 1, "refused": 3, "released": 1, "closed": 1, "settled": 1, "without_receipt": 0, "passed_over": 1,
-        "beyond": 0, "violations": [],
-    }  # fmt: skip
+        "accepted": 1,
+        "refused": 3,
+        "released": 1,
+        "closed": 1,
+        "settled": 1,
+        "without_receipt": 0,
+        "passed_over": 1,
+        "beyond": 0,
+        "violations": [],
+    }
 
 
 def forgeries(results: SavedResults, line: Line) -> Iterator[tuple[str, Line]]:

@@ -64,8 +64,9 @@ def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
         campus, CorrectionScope(october(12), october(21), parse_meeting_times(["MO 09:00-09:30", "TU 09:00-09:30"]))
     )
     assert done(campus, close.close(["a-1"], move=True)._replace(allow_unplaced=True)) == [
-        "Algebra: no room, October 12 and October 19", "Zoology: no room, October 13 to 20",
-    ]  # fmt: skip
+        "Algebra: no room, October 12 and October 19",
+        "Zoology: no room, October 13 to 20",
+    ]
 
 
 def test_a_swap_of_one_meeting_leaves_the_others():
@@ -89,16 +90,26 @@ def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     assert {(day.weekday(), room) for day, _, _, room in meetings(campus)} == {(0, "A-2"), (2, "A-3")}
 
 
-@pytest.mark.parametrize(("scope", "message"), [
-    (CorrectionScope(None, october(12), today=october(13)), "the end date, 2026-10-12, is over"),
-    (CorrectionScope(date(2027, 10, 12)), "2027-10-12 is not within the term, 2026-08-31 to 2026-12-18"),
-    (CorrectionScope(october(23), october(12)), "the end date, 2026-10-12, is before the start date, 2026-10-23"),
-    (CorrectionScope(october(12), date(2027, 1, 5)),
-     "2027-01-05 is not within the term, 2026-08-31 to 2026-12-18; did you mean"),
-    (CorrectionScope(october(13), october(13), parse_meeting_times(MO_WE[1:])), "do not include; did you mean 2026-10-14?"),
-    (CorrectionScope(date(2026, 9, 7), date(2026, 9, 7)),
-     "room A-1 has no meeting at these times; did you mean 2026-09-09?"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("scope", "message"),
+    [
+        (CorrectionScope(None, october(12), today=october(13)), "the end date, 2026-10-12, is over"),
+        (CorrectionScope(date(2027, 10, 12)), "2027-10-12 is not within the term, 2026-08-31 to 2026-12-18"),
+        (CorrectionScope(october(23), october(12)), "the end date, 2026-10-12, is before the start date, 2026-10-23"),
+        (
+            CorrectionScope(october(12), date(2027, 1, 5)),
+            "2027-01-05 is not within the term, 2026-08-31 to 2026-12-18; did you mean",
+        ),
+        (
+            CorrectionScope(october(13), october(13), parse_meeting_times(MO_WE[1:])),
+            "do not include; did you mean 2026-10-14?",
+        ),
+        (
+            CorrectionScope(date(2026, 9, 7), date(2026, 9, 7)),
+            "room A-1 has no meeting at these times; did you mean 2026-09-09?",
+        ),
+    ],
+)
 def test_dates_that_select_nothing_are_refused_in_both_languages(scope, message):
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
@@ -113,8 +124,9 @@ def test_displaced_sections_return_only_on_the_reopened_dates():
     done(campus, term(campus, TWO_WEEKS).close(["A-1"], move=True))
     done(campus, term(campus, CorrectionScope(october(21), october(21))).move("A-2", "A-3"))
     assert reopened(campus, ["A-1"], CorrectionScope(october(19), october(23))) == [
-        "Algebra: A-1 instead of A-2, October 19", "Algebra: A-1 instead of A-3, October 21",
-    ]  # fmt: skip
+        "Algebra: A-1 instead of A-2, October 19",
+        "Algebra: A-1 instead of A-3, October 21",
+    ]
     assert campus.days_in("Algebra", "A-2") == [october(12), october(14)]
 
 
@@ -150,8 +162,10 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
     done(campus, pin_to_preview(close, preview))
     previewed = {
         (occurrence.day, occurrence.start, effect.name, move.to or "")
-        for effect in preview.effects for move in effect.moved for occurrence in move.when.occurrences()
-    }  # fmt: skip
+        for effect in preview.effects
+        for move in effect.moved
+        for occurrence in move.when.occurrences()
+    }
     assert previewed == set(meetings(campus)) - set(original)
     reopened(campus, rooms)
     assert meetings(campus) == original

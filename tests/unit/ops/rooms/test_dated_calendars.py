@@ -100,8 +100,10 @@ def test_file_cancels_the_meetings_of_a_released_section_and_feed_omits_them():
     release(campus, "algebra")
     cancelled = [event for event in dated(campus).values() if event.get("STATUS") == "CANCELLED"]
     assert [(event["DTSTART"][4:8], event["SEQUENCE"]) for event in cancelled] == [
-        ("0315", "1"), ("0329", "1"), ("0405", "1"),
-    ]  # fmt: skip
+        ("0315", "1"),
+        ("0329", "1"),
+        ("0405", "1"),
+    ]
     assert [event["DTSTART"][4:8] for event in feed(campus, "A1").values()] == ["0222", "0301", "0308"]
 
 

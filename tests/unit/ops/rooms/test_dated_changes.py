@@ -65,8 +65,9 @@ def apply(campus, command):
 
 def test_larger_enrollment_moves_only_meetings_from_today(campus):
     assert apply(campus, amend(campus, seats=62)) == [
-        "enrollment changed from 30 to 62 from October 13", "A-2 instead of A-1, October 14 to December 16",
-    ]  # fmt: skip
+        "enrollment changed from 30 to 62 from October 13",
+        "A-2 instead of A-1, October 14 to December 16",
+    ]
     assert campus.days_in("Algebra", "A-1")[-1] == october(12)
 
 
@@ -116,8 +117,9 @@ def test_moved_meeting_is_listed_as_removed_and_added(campus):
     command = BookingEditor(booking(campus), campus.command()).build_amendment(scope, dates=(("2026-10-16", 600, 720),))
     [record] = effect_records(tried(campus, command).effects)
     assert [(group.room, group.meetings) for group in (*record.removed, *record.added)] == [
-        ("A-1", ("2026-10-14 08:00-10:00",)), ("A-1", ("2026-10-16 10:00-12:00",)),
-    ]  # fmt: skip
+        ("A-1", ("2026-10-14 08:00-10:00",)),
+        ("A-1", ("2026-10-16 10:00-12:00",)),
+    ]
     assert apply(campus, command)[1] == "now meets October 16, 10:00–12:00, in A-1"
 
 

@@ -30,10 +30,15 @@ def run(cluster, monkeypatch):
     return run
 
 
-@pytest.mark.parametrize("options", [
-    "--when 'Mo We 8-10' --from 2026-10-05 --until 2026-11-02", "--when 'Mo 8-10' --weeks 3-8 --whole-term",
-    "--when '2026-10-12..2026-10-14 9-17' --detail 'title=A = B' --detail note=-", "--when 10-12 --on 2026-10-14",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--when 'Mo We 8-10' --from 2026-10-05 --until 2026-11-02",
+        "--when 'Mo 8-10' --weeks 3-8 --whole-term",
+        "--when '2026-10-12..2026-10-14 9-17' --detail 'title=A = B' --detail note=-",
+        "--when 10-12 --on 2026-10-14",
+    ],
+)
 def test_retry_command_sends_the_same_request(run, options):
     result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
     assert request.fit.has_extended_fields, result.output

@@ -68,15 +68,20 @@ def test_the_table_of_terms_counts_a_shared_room_once(run):
 
 def test_term_dates_are_shown_and_listed(run):
     assert run("term", "dates", TERM).stdout.splitlines()[1:] == [
-        "dates        2026-08-31 to 2026-12-18 (16 weeks)", "break        2026-09-07 Labor Day",
-    ]  # fmt: skip
+        "dates        2026-08-31 to 2026-12-18 (16 weeks)",
+        "break        2026-09-07 Labor Day",
+    ]
     assert run("term", "list", "-o", "csv").stdout.endswith(",2026-08-31,2026-12-18,2026-09-07 Labor Day\n")
 
 
-@pytest.mark.parametrize(("words", "problem"), [
-    (["2026-08-31"], "give both FIRST and LAST"), (["2026-08-31", "18.12.2026"], "is not a date"),
-    (["--pause", "2026-09-07"], "must be \"DATE NAME\""),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        (["2026-08-31"], "give both FIRST and LAST"),
+        (["2026-08-31", "18.12.2026"], "is not a date"),
+        (["--pause", "2026-09-07"], 'must be "DATE NAME"'),
+    ],
+)
 def test_invalid_term_dates_are_not_sent(run, words, problem):
     assert problem in run("term", "dates", TERM, *words, code=2).stderr
 
@@ -101,24 +106,34 @@ def test_replay_shows_dated_moves_and_amendments(run, campus):
 def test_the_room_list_has_the_hours_and_dates_of_each_placement(run):
     rows = json_lines(run("room", "list", "--term", TERM, "-o", "json").stdout)
     assert [(row["id"], row["program"], len(row["hours"]), row.get("dates")) for row in rows] == [
-        ("A-1", "Algebra", 2, "except October 12 to 21"), ("A-1", "Exam", 1, "September 7"),
-        ("A-2", "Algebra", 1, "October 12 to 19"), ("A-2", "Botany", 1, None),
-    ]  # fmt: skip
+        ("A-1", "Algebra", 2, "except October 12 to 21"),
+        ("A-1", "Exam", 1, "September 7"),
+        ("A-2", "Algebra", 1, "October 12 to 19"),
+        ("A-2", "Botany", 1, None),
+    ]
     assert rows[0]["closed"] == "October 12 to 23 (painting)"
 
 
-@pytest.mark.parametrize(("when", "expected"), [
-    ("Oct 12 9-10", [("closed", None), ("taken", "Algebra")]), ("Sep 7 9-10", [("taken", "Exam"), ("free", None)]),
-    ("Oct 26 9-10", [("taken", "Algebra"), ("free", None)]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("when", "expected"),
+    [
+        ("Oct 12 9-10", [("closed", None), ("taken", "Algebra")]),
+        ("Sep 7 9-10", [("taken", "Exam"), ("free", None)]),
+        ("Oct 26 9-10", [("taken", "Algebra"), ("free", None)]),
+    ],
+)
 def test_the_room_list_shows_one_date(run, when, expected):
     rows = json_lines(run("room", "list", "--term", TERM, "--when", when, "-o", "json").stdout)
     assert [(row["state"], row["program"]) for row in rows] == expected
 
 
-@pytest.mark.parametrize(("words", "problem"), [
-    (["Dec 24 10-12"], "2026-12-24 is not within the term"), (["Oct 14 10-12", "--weeks", "3"], "--weeks cannot"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        (["Dec 24 10-12"], "2026-12-24 is not within the term"),
+        (["Oct 14 10-12", "--weeks", "3"], "--weeks cannot"),
+    ],
+)
 def test_a_date_that_cannot_be_booked_is_not_sent(run, words, problem):
     assert problem in run("request", "Talk", 1, 0, "--faculty", 1, "--term", TERM, "--when", *words, code=2).stderr
 
@@ -158,13 +173,20 @@ def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
     closure = limited_closures(campus.history, TERM)["A-2"]
     blocks = mark_closed_periods(build_grid_blocks((), 480, 720), closure, 1, get_translations("en"))
     assert [(block.start, block.end, block.closed) for block in blocks] == [
-        (480, 540, ""), (540, 570, "November 3"), (570, 720, ""),
-    ]  # fmt: skip
+        (480, 540, ""),
+        (540, 570, "November 3"),
+        (570, 720, ""),
+    ]
 
 
-@pytest.mark.parametrize(("today", "rooms"), [
-    (date(2026, 9, 7), {"A-1": 1}), (date(2026, 10, 5), {"A-1": 2}), (date(2026, 10, 12), {"A-2": 1}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("today", "rooms"),
+    [
+        (date(2026, 9, 7), {"A-1": 1}),
+        (date(2026, 10, 5), {"A-1": 2}),
+        (date(2026, 10, 12), {"A-2": 1}),
+    ],
+)
 def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, rooms):
     cache = ProgramScheduleCache(SimpleNamespace(history=campus.history), SimpleNamespace(default_term=TERM), ())
     cache._current_date_and_minute, cache._terms_by_day = (today, 0), [[TERM]] * 8

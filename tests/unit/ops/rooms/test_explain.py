@@ -125,5 +125,8 @@ def test_explain_room_names_the_current_holder_including_joined_rooms_and_other_
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
     assert [aulario("explain", room, tmp_path).stdout.partition("\n")[0] for room in ("J1", "J1+J2", "J2", "A7")] == [
-        "J1 belongs to Algebra.", "J1+J2 belongs to Algebra.", "J2 is free.", "A7 belongs to Biology.",
-    ]  # fmt: skip
+        "J1 belongs to Algebra.",
+        "J1+J2 belongs to Algebra.",
+        "J2 is free.",
+        "A7 belongs to Biology.",
+    ]

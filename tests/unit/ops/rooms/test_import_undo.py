@@ -159,8 +159,10 @@ def test_all_week_booking_is_reinstated_after_another_had_its_room():
 @pytest.mark.parametrize(
     ("later_change", "left_alone"),
     [
-        (lambda campus: campus.amend("ethics", on("2027-03-16"), cancels=True),
-         {"ethics": "changed_since", "choir": "room_taken"}),
+        (
+            lambda campus: campus.amend("ethics", on("2027-03-16"), cancels=True),
+            {"ethics": "changed_since", "choir": "room_taken"},
+        ),
         (lambda campus: campus.amend("choir", FROM_TODAY, seats=19), {"choir": "changed_since"}),
         (
             lambda campus: campus.amend("drawing", FROM_TODAY, seats=16),
@@ -169,12 +171,13 @@ def test_all_week_booking_is_reinstated_after_another_had_its_room():
         (lambda campus: campus.correct(closes=("A2",), **on("2027-04-05")), {"algebra": "room_taken"}),
         (lambda campus: campus.set_dates(TERM, "2027-02-22", "2027-04-16"), {"algebra": "term_changed"}),
         (
-            lambda campus: campus.reserve("again", 1, 0, term=TERM, accept=True,
-                                          fit=Requirements(50, hours=MONDAY, group="algebra")),
+            lambda campus: campus.reserve(
+                "again", 1, 0, term=TERM, accept=True, fit=Requirements(50, hours=MONDAY, group="algebra")
+            ),
             {"algebra": "booked_again"},
         ),
     ],
-)  # fmt: skip
+)
 def test_booking_that_was_changed_or_lost_its_room_is_left_alone(campus, later_change, left_alone):
     campus.book("choir", hours=TUESDAY, seats=15)
     import_wrong_list(campus)

@@ -215,8 +215,10 @@ def test_note_names_the_log_that_was_read_and_its_last_seq(cluster_copy: Path) -
     assert behind < newest_seq
     shutil.rmtree(cluster_copy / "server-a")
     assert note("--dir", cluster_copy) == (
-        str(cluster_copy / "server-b"), behind, "; the log of server a, which is not here, may go further"
-    )  # fmt: skip
+        str(cluster_copy / "server-b"),
+        behind,
+        "; the log of server a, which is not here, may go further",
+    )
 
 
 @pytest.mark.parametrize(
@@ -242,14 +244,18 @@ def test_invalid_arguments_are_usage_errors(cluster: Path, arguments: tuple[str,
 @pytest.mark.parametrize(
     ("request_", "answer", "code", "first_line"),
     [
-        (RELEASE, Res("t1", "CANCELED", "RELEASED", "given back", receipt=RECEIPT), 0,
-         "CANCELED (RELEASED) in 1.5 ms: given back"),
+        (
+            RELEASE,
+            Res("t1", "CANCELED", "RELEASED", "given back", receipt=RECEIPT),
+            0,
+            "CANCELED (RELEASED) in 1.5 ms: given back",
+        ),
         (RELEASE, Res("t1", "INVALID", "FORBIDDEN", "no"), 1, "INVALID (FORBIDDEN) in 1.5 ms: no"),
         (RELEASE, Res("t1", "UNAVAILABLE", "BUSY", "later"), 3, "UNAVAILABLE (BUSY) in 1.5 ms: later"),
         (CLOSE, TermClosedReply("q1", "2025-2", 7, 2, 1, RECEIPT), 0, "CLOSED in 1.5 ms: term 2025-2"),
         (CLOSE, Res("q1", "INVALID", "UNKNOWN_TERM", "no"), 1, "INVALID (UNKNOWN_TERM) in 1.5 ms: no"),
     ],
-)  # fmt: skip
+)
 def test_reply_is_formatted_and_mapped_to_an_exit_status(
     request_: ReleaseRequest | CloseRequest, answer: Res | TermClosedReply, code: int, first_line: str
 ) -> None:
@@ -326,9 +332,10 @@ def unanswered_command(cluster: Path, *command: object) -> Iterator[subprocess.P
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP], ids=["Ctrl-C", "SIGTERM", "SIGHUP"])
 @pytest.mark.parametrize(
-    "command", [("release", "t3", "--faculty", "1", "--reason", "it's over"), ("term", "close", "2026-1")],
+    "command",
+    [("release", "t3", "--faculty", "1", "--reason", "it's over"), ("term", "close", "2026-1")],
     ids=["release", "close"],
-)  # fmt: skip
+)
 def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: tuple[str, ...], number: int) -> None:
     with unanswered_command(cluster, *command, "--as", "faculty:1") as process:
         process.send_signal(number)

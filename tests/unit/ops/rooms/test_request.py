@@ -36,9 +36,12 @@ RETRY_COMMAND = "aulario request --dir d --faculty 1 x 7 2 --transaction-id t1"
 def test_result_is_formatted_as_lines(copies: int, expected: str) -> None:
     granted = GRANTED._replace(receipt=Receipt(4, 19, "ab", copies))
     assert list(_result_lines(granted, 11.7, RETRY_COMMAND, "--dir d")) == [
-        "ACCEPTED in 11.7 ms", "transaction  t1", "classrooms   2: C1 C2", "labs         1: L1",
+        "ACCEPTED in 11.7 ms",
+        "transaction  t1",
+        "classrooms   2: C1 C2",
+        "labs         1: L1",
         f"receipt      epoch 4, seq 19, {expected}, hash ab",
-    ]  # fmt: skip
+    ]
 
 
 def test_unknown_outcome_prints_the_retry_command() -> None:
@@ -75,10 +78,19 @@ def test_result_is_printed_in_a_single_write(cluster: Path) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "", " ", " 2025-2", "2025-2 ", "2025\u202e-2", "2025\n", "\x1b[2J", "a\u2028b", "a\u200bb", "a\u2029",
+        "",
+        " ",
+        " 2025-2",
+        "2025-2 ",
+        "2025\u202e-2",
+        "2025\n",
+        "\x1b[2J",
+        "a\u2028b",
+        "a\u200bb",
+        "a\u2029",
         "x" * (TEXT_CHARS_MAX + 1),
     ],
-)  # fmt: skip
+)
 def test_blank_padded_unprintable_or_long_text_is_a_usage_error(
     cluster: Path, capsys: pytest.CaptureFixture[str], name: str, text: str
 ) -> None:
@@ -89,11 +101,14 @@ def test_blank_padded_unprintable_or_long_text_is_a_usage_error(
     assert f"Error: {name} must be 1 to 200 printable characters" in stderr
 
 
-@pytest.mark.parametrize(("name", "character_name"), [
-    ("Caf\u00e9 \u2615\ufe0f", "U+FE0F VARIATION SELECTOR-16"),
-    ("\U0001f9d1\u200d\U0001f3eb", "U+200D ZERO WIDTH JOINER"),
-    ("\u3164", "U+3164 HANGUL FILLER"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "character_name"),
+    [
+        ("Caf\u00e9 \u2615\ufe0f", "U+FE0F VARIATION SELECTOR-16"),
+        ("\U0001f9d1\u200d\U0001f3eb", "U+200D ZERO WIDTH JOINER"),
+        ("\u3164", "U+3164 HANGUL FILLER"),
+    ],
+)
 def test_invisible_character_is_reported_instead_of_stripped(
     cluster: Path, capsys: pytest.CaptureFixture[str], name: str, character_name: str
 ) -> None:
@@ -102,10 +117,17 @@ def test_invisible_character_is_reported_instead_of_stripped(
     assert f"without a space at either end ({character_name} is not printable), not {name!r}" in stderr
 
 
-@pytest.mark.parametrize(("counts", "argument_name"), [
-    (("1001", "2"), "CLASSROOMS"), (("7", "1001"), "LABS"), (("-1", "2"), "CLASSROOMS"), (("0", "0"), "LABS"),
-    (("7", "x"), "LABS"), (("7.5", "2"), "CLASSROOMS"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("counts", "argument_name"),
+    [
+        (("1001", "2"), "CLASSROOMS"),
+        (("7", "1001"), "LABS"),
+        (("-1", "2"), "CLASSROOMS"),
+        (("0", "0"), "LABS"),
+        (("7", "x"), "LABS"),
+        (("7.5", "2"), "CLASSROOMS"),
+    ],
+)
 def test_invalid_room_count_error_names_the_argument(
     cluster: Path, capsys: pytest.CaptureFixture[str], counts: tuple[str, str], argument_name: str
 ) -> None:
@@ -156,10 +178,25 @@ class UnansweredRequest:
         host, port = config_in_force(cluster).faculty(1).endpoint.removeprefix("tcp://").split(":")
         self._faculty = tcp.create_server((host, int(port)))
         self._command = subprocess.Popen(
-            [sys.executable, "-m", "ops.cli", "request", "--dir", str(cluster), "--faculty", "1", program, "7", "2",
-             *options],
-            cwd=REPOSITORY, stdout=stdout, stderr=subprocess.PIPE, text=True,
-        )  # fmt: skip
+            [
+                sys.executable,
+                "-m",
+                "ops.cli",
+                "request",
+                "--dir",
+                str(cluster),
+                "--faculty",
+                "1",
+                program,
+                "7",
+                "2",
+                *options,
+            ],
+            cwd=REPOSITORY,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
 
     def __enter__(self) -> UnansweredRequest:
         self._connection, _ = self._faculty.accept()
@@ -186,9 +223,20 @@ def test_interrupted_request_prints_its_id_and_the_retry_command(cluster: Path, 
     transaction_id = transaction.removeprefix("transaction").strip()
     assert (code, status.split()[0], len(transaction_id)) == (130, "UNKNOWN", 36)
     assert shlex.split(again) == [
-        "aulario", "request", "Física", "7", "2", "--dir", str(cluster), "--faculty", "1",
-        "--transaction-id", transaction_id, "--term", "2025 2",
-    ]  # fmt: skip
+        "aulario",
+        "request",
+        "Física",
+        "7",
+        "2",
+        "--dir",
+        str(cluster),
+        "--faculty",
+        "1",
+        "--transaction-id",
+        transaction_id,
+        "--term",
+        "2025 2",
+    ]
 
 
 def test_decomposed_unicode_arguments_are_normalized(cluster: Path) -> None:

@@ -70,16 +70,19 @@ def test_other_sheets_with_the_same_columns_are_named_and_read_on_request(tmp_pa
     assert first_sheet.stderr.endswith("are not read: Sur; add --all-sheets to read them\n")
     all_sheets = aulario("room", "check", path, "--all-sheets", "-o", "json")
     assert ([room["building"] for room in json.loads(all_sheets.stdout)["rooms"]], all_sheets.stderr) == (
-        ["Norte", "Norte", "Sur"], ""
-    )  # fmt: skip
+        ["Norte", "Norte", "Sur"],
+        "",
+    )
 
 
 def test_room_list_shows_states_and_transactions(history: Path) -> None:
     rooms = json_lines(aulario("room", "list", "--dir", history, "--term", "2025-2", "--taken", "-o", "json").stdout)
     assert Counter((room["state"], room["kind"], room["transaction"]) for room in rooms) == {
-        ("taken", "classroom", "t1"): 7, ("taken", "lab", "t1"): 2,
-        ("held", "classroom", "t2"): 8, ("held", "lab", "t2"): 3,
-    }  # fmt: skip
+        ("taken", "classroom", "t1"): 7,
+        ("taken", "lab", "t1"): 2,
+        ("held", "classroom", "t2"): 8,
+        ("held", "lab", "t2"): 3,
+    }
     free = ("room", "list", "--dir", history, "--term", "2025-2", "--free", "-o", "json")
     assert len(json_lines(aulario(*free).stdout)) == 420
     assert [room["id"] for room in json_lines(aulario(*free, "--need", "b01", "--seats", 25).stdout)] == [
@@ -102,8 +105,10 @@ def test_shared_room_has_a_row_per_section_and_the_csv_can_be_reimported(tmp_pat
     command = "room", "list", "--dir", tmp_path, "--term", "2026-1"
     rows = json_lines(aulario(*command, "-o", "json").stdout)
     assert [(row["id"], row["state"], row["group"], row["hours"]) for row in rows] == [
-        ("A", "shared", "01", ["MO 08:00-10:00"]), ("A", "shared", "02", ["TU 08:00-10:00"]), ("B", "free", None, []),
-    ]  # fmt: skip
+        ("A", "shared", "01", ["MO 08:00-10:00"]),
+        ("A", "shared", "02", ["TU 08:00-10:00"]),
+        ("B", "free", None, []),
+    ]
     rows_at_hour = json_lines(aulario(*command, "--when", "Tu 9-10", "-o", "json").stdout)
     assert [(row["id"], row["group"]) for row in rows_at_hour] == [("A", "02"), ("B", None)]
     room_list = read_rooms(aulario(*command, "-o", "csv").stdout.encode())
@@ -212,9 +217,11 @@ def test_log_given_by_path_uses_its_clusters_time_zone(history: Path) -> None:
 
 
 def test_times_are_dates_in_a_spreadsheet(history: Path) -> None:
-    header, row = CalamineWorkbook.from_filelike(
-        BytesIO(xlsx_output(history, "allocations", TZ="America/Bogota"))
-    ).get_sheet_by_index(0).to_python()  # fmt: skip
+    header, row = (
+        CalamineWorkbook.from_filelike(BytesIO(xlsx_output(history, "allocations", TZ="America/Bogota")))
+        .get_sheet_by_index(0)
+        .to_python()
+    )
     values = dict(zip(header, row, strict=True))
     assert (values["transaction_id"], values["confirmed"]) == ("t1", datetime(1969, 12, 31, 19, 0, 1))  # noqa: DTZ001
 

@@ -61,9 +61,11 @@ def week(campus: Path, *words: str) -> subprocess.CompletedProcess[str]:
 def test_the_week_of_a_room_is_listed_by_day_and_hour(campus: Path) -> None:
     rows = json_lines(week(campus, "a1", "-o", "json").stdout)
     assert [(row["day"], row["start"], row["end"], row["group"], row["seats"]) for row in rows] == [
-        ("MO", "08:00", "09:50", "02", 45), ("MO", "09:50", "12:00", None, None),
-        ("WE", "08:00", "09:50", "02", 45), ("FR", "22:00", "24:00", "02", 45),
-    ]  # fmt: skip
+        ("MO", "08:00", "09:50", "02", 45),
+        ("MO", "09:50", "12:00", None, None),
+        ("WE", "08:00", "09:50", "02", 45),
+        ("FR", "22:00", "24:00", "02", 45),
+    ]
     assert "all week" in week(campus, "--building", "B").stdout
     assert ",'=Arte," in week(campus, "--program", "=arte", "-o", "csv").stdout
     assert week(campus, "A9").stderr.endswith("Error: there is no room A9\n")
@@ -81,8 +83,9 @@ def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path)
     expected = {0: [(480, 590), (590, 720)], 2: [(480, 590)], 4: [(1320, 1440)]}
     assert sorted(meetings) == [
         (midnight[day] + timedelta(minutes=start), midnight[day] + timedelta(minutes=end))
-        for day in days for start, end in expected.get(day.weekday(), ())
-    ]  # fmt: skip
+        for day in days
+        for start, end in expected.get(day.weekday(), ())
+    ]
 
 
 def test_calendar_merges_days_and_rooms_into_one_event_and_escapes_names(campus: Path) -> None:

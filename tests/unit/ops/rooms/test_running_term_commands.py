@@ -89,14 +89,20 @@ def test_details_have_their_own_columns_and_can_be_searched(run):
 def test_room_list_shows_room_states_from_today_onward(run):
     rows = run("room", "list", "--term", TERM, "-o", "json")
     assert fields(rows, "id", "state", "program") == [
-        ("A1", "closed", None), ("A2", "free", None), ("A3", "shared", "Algebra"), ("A3", "shared", "Drawing"),
-    ]  # fmt: skip
+        ("A1", "closed", None),
+        ("A2", "free", None),
+        ("A3", "shared", "Algebra"),
+        ("A3", "shared", "Drawing"),
+    ]
 
 
-@pytest.mark.parametrize(("when", "expected"), [
-    ("Mar 1 8-9", [("taken", "Algebra"), ("taken", "Botany"), ("free", None)]),
-    ("Mo 8-9", [("closed", None), ("free", None), ("taken", "Algebra")]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("when", "expected"),
+    [
+        ("Mar 1 8-9", [("taken", "Algebra"), ("taken", "Botany"), ("free", None)]),
+        ("Mo 8-9", [("closed", None), ("free", None), ("taken", "Algebra")]),
+    ],
+)
 def test_room_search_counts_past_meetings_only_on_past_dates(run, when, expected):
     assert fields(run("room", "list", "--term", TERM, "--when", when, "-o", "json"), "state", "program") == expected
 
@@ -111,11 +117,14 @@ def test_week_shows_the_new_room_in_every_week(run):
     assert fields(rows, "room", "seats", "weeks", "dates") == [("A3", 55, None, None)]
 
 
-@pytest.mark.parametrize(("day", "expected"), [
-    (date(2027, 3, 1), [(TERM, "A1", "Algebra", 15), (TERM, "A2", "Botany", 30)]),
-    (date(2027, 3, 15), [(TERM, "A3", "Algebra", 55)]),
-    (date(2027, 3, 30), [("summer", "A3", "Ethics", 60)]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("day", "expected"),
+    [
+        (date(2027, 3, 1), [(TERM, "A1", "Algebra", 15), (TERM, "A2", "Botany", 30)]),
+        (date(2027, 3, 15), [(TERM, "A3", "Algebra", 55)]),
+        (date(2027, 3, 30), [("summer", "A3", "Ethics", 60)]),
+    ],
+)
 def test_week_on_a_date_shows_the_rooms_and_enrollments_of_that_date(run, day, expected):
     assert fields(run("room", "week", "--on", day, "-o", "json"), "term", "room", "program", "seats") == expected
 

@@ -48,10 +48,17 @@ def cluster(tmp_path_factory):
     return directory
 
 
-@pytest.mark.parametrize("command", [
-    "allocations", "replay", "replay --all", "replay --since 0 --all", "program list --term 2025-2",
-    "log tail cluster/server-a -n 20",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "command",
+    [
+        "allocations",
+        "replay",
+        "replay --all",
+        "replay --since 0 --all",
+        "program list --term 2025-2",
+        "log tail cluster/server-a -n 20",
+    ],
+)
 def test_each_row_takes_one_line_with_its_course_times_and_rooms(cluster, command):
     lines = aulario_in_terminal(*command.split(), cwd=cluster.parent)
     assert max(map(len, lines)) <= 100
@@ -73,9 +80,10 @@ def test_explain_accepts_an_abbreviation_and_prints_the_full_id(cluster):
     assert max(map(len, lines)) <= 100
 
 
-@pytest.mark.parametrize("command", [
-    "explain 362546fd", "release 362546fd --faculty 1 --reason leak", "request --change 362546fd --seats 35"
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "command",
+    ["explain 362546fd", "release 362546fd --faculty 1 --reason leak", "request --change 362546fd --seats 35"],
+)
 def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command):
     refused = aulario(*command.split(), "--dir", cluster)
     assert refused.returncode == 2
@@ -140,11 +148,14 @@ def test_a_long_usage_error_is_wrapped(cluster):
     assert max(map(len, lines)) <= 100
 
 
-@pytest.mark.parametrize(("command", "column", "cells"), [
-    ("replay", "hours", ["all week"]),
-    ("log tail -n 20", "type", ["Reserved", "Confirmed"]),
-    ("log tail -n 20", "what", ["362546fd", "74978b80"]),
-])
+@pytest.mark.parametrize(
+    ("command", "column", "cells"),
+    [
+        ("replay", "hours", ["all week"]),
+        ("log tail -n 20", "type", ["Reserved", "Confirmed"]),
+        ("log tail -n 20", "what", ["362546fd", "74978b80"]),
+    ],
+)
 def test_row_with_many_rooms_stays_in_its_columns(tmp_path, command, column, cells):
     assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))

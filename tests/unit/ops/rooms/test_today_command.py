@@ -46,11 +46,14 @@ def test_today_with_free_option_counts_free_rooms_per_hour(today):
     assert [(row["hour"], row["free"]) for row in rows[:3]] == [(8, 0), (9, 0), (10, 1)]
 
 
-@pytest.mark.parametrize(("day", "heading"), [
-    ("2026-08-30", "Sunday, August 30. Term 2025-2 begins tomorrow, August 31."),
-    ("2026-09-07", "Monday, September 7. Term 2025-2, week 2 of 16. Labor Day: no weekly classes."),
-    ("2027-01-05", "Tuesday, January 5. Term 2025-2 ended on December 18, 2026."),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("day", "heading"),
+    [
+        ("2026-08-30", "Sunday, August 30. Term 2025-2 begins tomorrow, August 31."),
+        ("2026-09-07", "Monday, September 7. Term 2025-2, week 2 of 16. Labor Day: no weekly classes."),
+        ("2027-01-05", "Tuesday, January 5. Term 2025-2 ended on December 18, 2026."),
+    ],
+)
 def test_today_heading_shows_the_dates_position_in_the_term(today, day, heading):
     assert today("--term", TERM, "--on", day).splitlines()[0] == heading
 

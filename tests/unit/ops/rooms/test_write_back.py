@@ -61,10 +61,14 @@ def cells(data, sheet=0):
 
 def test_every_row_gets_its_room_or_the_reason_why_it_has_none():
     campus = Campus(40)
-    text = HEADER + ALGEBRA + (
-        "Botany,01,30,Mo 9:00-11:00\nChoir,01,900,Tu 8:00-10:00\nThesis,01,1,\nDrama,01,10,Fr 10:00-9:00\n"
-        "Ethics,01,10,Tu 8:00-9:00\nEthics,01,10,Th 8:00-9:00\nFrench,01,10,Fr 8:00-9:00\n"
-    )  # fmt: skip
+    text = (
+        HEADER
+        + ALGEBRA
+        + (
+            "Botany,01,30,Mo 9:00-11:00\nChoir,01,900,Tu 8:00-10:00\nThesis,01,1,\nDrama,01,10,Fr 10:00-9:00\n"
+            "Ethics,01,10,Tu 8:00-9:00\nEthics,01,10,Th 8:00-9:00\nFrench,01,10,Fr 8:00-9:00\n"
+        )
+    )
     campus.do(Release(imported(campus, text)[-1], 1, ANA, "canceled"))
     assert results(campus, text + "German,01,10,Fr 12:00-13:00\n") == [
         ("A-1", ""),

@@ -33,10 +33,17 @@ from tests.waiting import WITHIN_S
         (MemoryError(), "out of memory", UNREACHABLE),
     ],
     ids=[
-        "stopped", "its own", "the system's", "full disk", "read-only disk", "no such place", "no entry", "no name",
+        "stopped",
+        "its own",
+        "the system's",
+        "full disk",
+        "read-only disk",
+        "no such place",
+        "no entry",
+        "no name",
         "memory",
     ],
-)  # fmt: skip
+)
 def test_expected_error_prints_one_line_and_sets_the_exit_code(
     error: Exception, message: str, exit_code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -59,11 +66,12 @@ def test_unexpected_exception_propagates() -> None:
 @pytest.mark.parametrize(
     ("error", "exit_code"),
     [
-        (KeysError("open to others"), REFUSED), (OSError(errno.EMFILE, "Too many open files"), UNREACHABLE),
+        (KeysError("open to others"), REFUSED),
+        (OSError(errno.EMFILE, "Too many open files"), UNREACHABLE),
         (KeyError("x"), UNREACHABLE),
     ],
     ids=["keys", "system", "fault"],
-)  # fmt: skip
+)
 def test_process_exits_1_for_key_errors_and_3_for_other_failures(error: Exception, exit_code: int) -> None:
     @click.command()
     @process_options

@@ -32,9 +32,15 @@ def test_request_retry_command_round_trips(text: str) -> None:
     arguments = words(request._retry_command(original, "2025-2", 7, format_cluster_flag(Path(text), None)), "request")
     params = request.request.make_context("request", arguments).params
     assert {
-        "program": text, "classrooms": 1, "labs": 2, "term": text, "partial": True, "transaction_id": text,
-        "faculty_id": 7, "directory": Path(text),
-    }.items() <= params.items()  # fmt: skip
+        "program": text,
+        "classrooms": 1,
+        "labs": 2,
+        "term": text,
+        "partial": True,
+        "transaction_id": text,
+        "faculty_id": 7,
+        "directory": Path(text),
+    }.items() <= params.items()
 
 
 @pytest.mark.parametrize("text", TEXTS)
@@ -44,8 +50,12 @@ def test_release_retry_command_round_trips(text: str) -> None:
     )
     params = release_module.release.make_context("release", words(again, "release")).params
     assert {
-        "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "principal": OPERATOR,
-    }.items() <= params.items()  # fmt: skip
+        "transaction": text,
+        "faculty_id": 7,
+        "reason": text,
+        "config_file": Path(text),
+        "principal": OPERATOR,
+    }.items() <= params.items()
 
 
 @pytest.mark.parametrize("text", TEXTS)

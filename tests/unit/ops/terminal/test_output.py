@@ -56,8 +56,13 @@ def test_formula_like_text_is_escaped_in_csv_but_not_in_json(text: str, capsys: 
     row = {"program": text, "rooms": [text, "B01-C01"], "change": -1, "share": -0.5, "nothing": None, "of": "a=b"}
     print_rows([row], tuple(row), "csv")
     assert [*csv.reader(capsys.readouterr().out.splitlines())][1] == [
-        f"'{text}", f"'{join_names([text, 'B01-C01'])}", "-1", "-0.5", "", "a=b"
-    ]  # fmt: skip
+        f"'{text}",
+        f"'{join_names([text, 'B01-C01'])}",
+        "-1",
+        "-0.5",
+        "",
+        "a=b",
+    ]
     print_rows([row], tuple(row), "json")
     assert json.loads(capsys.readouterr().out) == row
 
@@ -74,11 +79,14 @@ def test_long_cell_in_the_first_column_loses_nothing() -> None:
     assert all(room in "\n".join(lines) for room in rooms.split())
 
 
-@pytest.mark.parametrize(("text", "expected"), [
-    ("note     " + "word " * 8, ["note     word word word word", "         word word word word"]),
-    ("to retry, run: aulario release 'a b' --faculty 1", ["to retry, run:", "aulario release 'a b' --faculty 1"]),
-    ("in /" + "long/" * 8, ["in", "/" + "long/" * 8]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("note     " + "word " * 8, ["note     word word word word", "         word word word word"]),
+        ("to retry, run: aulario release 'a b' --faculty 1", ["to retry, run:", "aulario release 'a b' --faculty 1"]),
+        ("in /" + "long/" * 8, ["in", "/" + "long/" * 8]),
+    ],
+)
 def test_text_is_wrapped_under_its_label_but_not_inside_a_command_or_path(text: str, expected: list[str]) -> None:
     with terminal(30) as lines:
         echo(text)

@@ -52,10 +52,13 @@ def test_broken_pipe_exits_141_silently(history: Path, command: str) -> None:
     os.close(reader)
     try:
         process = subprocess.run(
-            [sys.executable, "-m", "ops.cli", *command.format(history).split()], stdout=writer, stderr=subprocess.PIPE,
-            env={**os.environ, "AULARIO_DIR": str(history), "PYTHONPATH": str(REPOSITORY)}, check=False,
+            [sys.executable, "-m", "ops.cli", *command.format(history).split()],
+            stdout=writer,
+            stderr=subprocess.PIPE,
+            env={**os.environ, "AULARIO_DIR": str(history), "PYTHONPATH": str(REPOSITORY)},
+            check=False,
             timeout=WITHIN_S,
-        )  # fmt: skip
+        )
     finally:
         os.close(writer)
     assert (process.returncode, process.stderr) == (READER_LEFT, b"")
@@ -108,9 +111,13 @@ except KeyboardInterrupt:
 
 def test_interrupted_write_is_not_repeated() -> None:
     process = subprocess.run(
-        [sys.executable, "-c", INTERRUPTED_AS_IT_WAS_WRITTEN], cwd=REPOSITORY, capture_output=True, text=True,
-        timeout=WITHIN_S, check=False,
-    )  # fmt: skip
+        [sys.executable, "-c", INTERRUPTED_AS_IT_WAS_WRITTEN],
+        cwd=REPOSITORY,
+        capture_output=True,
+        text=True,
+        timeout=WITHIN_S,
+        check=False,
+    )
     assert (process.returncode, process.stdout, process.stderr) == (0, "once\ninterrupted\n", "")
 
 

@@ -63,10 +63,15 @@ class Site:
         self.read_log()
         path, query = urlsplit(url)[2:4]
         scope = {
-            "type": "http", "method": "GET", "scheme": "http", "path": path, "raw_path": path.encode(),
-            "query_string": quote(query, safe="=&%").encode(), "server": ("localhost", 80),
+            "type": "http",
+            "method": "GET",
+            "scheme": "http",
+            "path": path,
+            "raw_path": path.encode(),
+            "query_string": quote(query, safe="=&%").encode(),
+            "server": ("localhost", 80),
             "headers": [(name.encode(), value.encode()) for name, value in self.headers.items()],
-        }  # fmt: skip
+        }
         messages = []
 
         async def send(message):
@@ -173,11 +178,13 @@ def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_
 
     def mentions_exam():
         return [
-            site.api("/rooms")["rooms"][2]["state"] == "shared", "exam" in site.get("/api/meetings"),
-            "exam" in site.get("/api/day?room=A3"), "exam" in site.get("/aulas/semana?aula=A3&hojas=1"),
+            site.api("/rooms")["rooms"][2]["state"] == "shared",
+            "exam" in site.get("/api/meetings"),
+            "exam" in site.get("/api/day?room=A3"),
+            "exam" in site.get("/aulas/semana?aula=A3&hojas=1"),
             "room classroom shared" in site.get("/aulas?vista=mapa").partition("aula=A2")[2],
             "exam" in str(schedules.get_schedule("Sistemas", get_translations("en"))),
-        ]  # fmt: skip
+        ]
 
     assert mentions_exam() == [True] * 6
     set_clock("2027-03-11 09:00")
@@ -210,9 +217,11 @@ def test_details_are_searchable_but_public_views_show_only_the_title(site):
     assert "algebra" in site.text("/solicitudes?programa=noether")
     schedule = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
     for public in (
-        site.get("/api/day?room=A1&date=2027-03-15"), site.get("/aulas/semana?aula=A1&hojas=1"),
-        site.announcement(), str(schedule.get_schedule("Sistemas", get_translations("en"))),
-    ):  # fmt: skip
+        site.get("/api/day?room=A1&date=2027-03-15"),
+        site.get("/aulas/semana?aula=A1&hojas=1"),
+        site.announcement(),
+        str(schedule.get_schedule("Sistemas", get_translations("en"))),
+    ):
         assert "Rings" in public and "Noether" not in public
 
 
@@ -242,10 +251,21 @@ def test_no_page_shows_weeks_beyond_the_term(campus, site):
     requests = [f"/solicitudes/{row['seq']}" for row in site.api("/requests")["requests"]]
     events = [f"/registro?evento={seq}" for seq in range(1, site.follower.history.seq + 1)]
     for url in (
-        "/hoy", "/aulas?aula=A1", "/aulas?aula=A3&cuando=Mo 9-10", "/aulas/tabla", "/aulas/semana?aula=A1",
-        "/aulas/semana?edificio=A", "/aulas/semana?programa=Sistemas", "/aulas/semana.csv", "/solicitudes", "/reparto",
-        "/api/meetings", "/api/meetings?whole_term=true", *requests, *events,
-    ):  # fmt: skip
+        "/hoy",
+        "/aulas?aula=A1",
+        "/aulas?aula=A3&cuando=Mo 9-10",
+        "/aulas/tabla",
+        "/aulas/semana?aula=A1",
+        "/aulas/semana?edificio=A",
+        "/aulas/semana?programa=Sistemas",
+        "/aulas/semana.csv",
+        "/solicitudes",
+        "/reparto",
+        "/api/meetings",
+        "/api/meetings?whole_term=true",
+        *requests,
+        *events,
+    ):
         assert not re.search(r"\b\d+[-–]53\b|\b\d+\+", site.text(url)), url
 
 

@@ -135,7 +135,8 @@ def test_invalid_options_create_nothing(tmp_path, arguments, error):
 
 def test_responses_are_not_delayed_by_nagles_algorithm():
     with (
-        open_listeners("the web server", None, 0) as [listener], socket.create_connection(listener.getsockname()),
+        open_listeners("the web server", None, 0) as [listener],
+        socket.create_connection(listener.getsockname()),
         listener.accept()[0] as accepted,
-    ):  # fmt: skip
+    ):
         assert accepted.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)

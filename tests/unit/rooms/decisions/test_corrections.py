@@ -104,20 +104,29 @@ def test_no_request_gets_a_closed_room_until_it_is_reopened(driver: Driver) -> N
     [
         (correct(("t1", "A1", "B1")), "NOT_FREE", "room B1 is not free: it belongs to Física"),
         (correct(closes=("A1",)), "NOT_FREE", "room A1 is not free: it belongs to Medicina"),
-        (correct(("t1", "A1", "A3"), ("t1", "A2", "A3")), "NOT_FREE",
-         "room A3 is not free: it is closed, or assigned twice"),
+        (
+            correct(("t1", "A1", "A3"), ("t1", "A2", "A3")),
+            "NOT_FREE",
+            "room A3 is not free: it is closed, or assigned twice",
+        ),
         (correct(("t1", "B1", "A3")), "OVERTAKEN", "transaction t1 of faculty 1 has no room B1 now"),
         (correct(("t1", "A1", "B2")), "BAD_FIELD", "cannot replace classroom A1 with B2, which is a lab"),
         (correct(("t1", "A1", "Z9")), "NO_SUCH_ROOM", "the term has no room Z9"),
-        (correct(("t1", "A1", ""), ("t1", "A1", "A3")), "BAD_FIELD",
-         "two changes (cambios) name the same room of one transaction"),
-        (correct(("t1", "A1", None), closes=("A3", "A1")), "NOT_FREE",
-         "no other room with 40 seats is free for Medicina instead of A1"),
+        (
+            correct(("t1", "A1", ""), ("t1", "A1", "A3")),
+            "BAD_FIELD",
+            "two changes (cambios) name the same room of one transaction",
+        ),
+        (
+            correct(("t1", "A1", None), closes=("A3", "A1")),
+            "NOT_FREE",
+            "no other room with 40 seats is free for Medicina instead of A1",
+        ),
         (correct()._replace(reason=""), "BAD_FIELD", None),
         (correct()._replace(term="2099-1"), "UNKNOWN_TERM", "the term (semester) 2099-1 is not open"),
     ],
     ids=lambda value: value if isinstance(value, str) and value.isupper() else "",
-)  # fmt: skip
+)
 def test_invalid_correction_is_refused_and_writes_nothing(
     driver: Driver, command: Correct, code: str, reason: str | None
 ) -> None:

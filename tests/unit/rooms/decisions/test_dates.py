@@ -168,8 +168,9 @@ def test_swap_of_one_weekly_meeting_leaves_the_other_meetings_in_place():
     campus.correct(changes=swap, at=(Period(parse_meeting_times(["MO 12:00-13:00"])),))
     weekdays = {
         (name, room): {day.weekday() for day in campus.days_in(name, room)}
-        for name in ("Algebra", "Biology") for room in ("A-1", "A-2")
-    }  # fmt: skip
+        for name in ("Algebra", "Biology")
+        for room in ("A-1", "A-2")
+    }
     assert list(weekdays.values()) == [{2}, {0}, {0}, {4}]
 
 

@@ -16,9 +16,27 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 INVALID_NAMES = [
-    "", " ", "  ", " 2025-2", "2025-2 ", "a\nb", "a\x00b", "\x7f", "a\u202eb", "a\u200bb", "\ufeffa", "a\u2028b",
-    "a\u2029b", "a\u00a0b", "\ud800", "x" * 201, "Biologi\u0301a", "\u3164", "\u2615\ufe0f", "\u0301a",
-]  # fmt: skip
+    "",
+    " ",
+    "  ",
+    " 2025-2",
+    "2025-2 ",
+    "a\nb",
+    "a\x00b",
+    "\x7f",
+    "a\u202eb",
+    "a\u200bb",
+    "\ufeffa",
+    "a\u2028b",
+    "a\u2029b",
+    "a\u00a0b",
+    "\ud800",
+    "x" * 201,
+    "Biologi\u0301a",
+    "\u3164",
+    "\u2615\ufe0f",
+    "\u0301a",
+]
 FIELDS = [("transaction_id", "transaction_id"), ("term", "semester"), ("faculty", "facultad"), ("program", "programa")]
 
 

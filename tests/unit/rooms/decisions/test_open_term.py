@@ -109,8 +109,9 @@ def test_allocated_room_is_renamed_only_with_an_explicit_rename(driver: Driver) 
     rename_command = OpenTerm("o2", TERM, classrooms("North/102", "North/101 Turing"), ANA)
     refusal = driver.do(rename_command)
     assert (refusal.code, refusal.reason) == (
-        "NOT_FREE", "room 101 must stay as it is in the list: it belongs to Medicina. Is 101 Turing the room 101?"
-    )  # fmt: skip
+        "NOT_FREE",
+        "room 101 must stay as it is in the list: it belongs to Medicina. Is 101 Turing the room 101?",
+    )
     assert driver.do(rename_command._replace(renamed=(("101", "101 Turing"),))) == TermChangeResult("o2", TERM)
     assert current_rooms(driver, "t1") == ("101 Turing",)
     retry = driver.decide(request("t1", 1, 0, program="Medicina"))
@@ -169,8 +170,9 @@ def test_room_list_replaces_sample_rooms_and_releases_their_allocations(driver: 
     rooms = (*NORTH, Room(allocated_room, "classroom", "B01", 40))
     busy_result = driver.do(OpenTerm("o1", term, rooms, ANA))
     assert (busy_result.code, busy_result.reason) == (
-        "BUSY", "sample room B01-C09 is held for Sistemas; try again when that proposal has ended"
-    )  # fmt: skip
+        "BUSY",
+        "sample room B01-C09 is held for Sistemas; try again when that proposal has ended",
+    )
     driver.reject("t3")
     assert driver.do(OpenTerm("o1", term, rooms, ANA)) == TermChangeResult("o1", term)
     [released] = driver.events("Released")

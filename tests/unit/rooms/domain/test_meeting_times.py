@@ -61,11 +61,17 @@ def test_hours_round_trip_through_text() -> None:
 @pytest.mark.parametrize(
     "texts",
     [
-        ["MO 08:00-09:51"], ["MO 08:00-08:00"], ["MO 10:00-09:00"], ["MO 23:00-24:05"], ["mo 08:00-09:00"],
-        ["MO 8:00-9:00"], ["MO 08:00-10:00", "MO 09:00-11:00"], ["MO 08:00-10:00"] * 2,
+        ["MO 08:00-09:51"],
+        ["MO 08:00-08:00"],
+        ["MO 10:00-09:00"],
+        ["MO 23:00-24:05"],
+        ["mo 08:00-09:00"],
+        ["MO 8:00-9:00"],
+        ["MO 08:00-10:00", "MO 09:00-11:00"],
+        ["MO 08:00-10:00"] * 2,
         [f"{day} {hour:02d}:00-{hour:02d}:30" for day in ("MO", "TU") for hour in range(11)],
     ],
-)  # fmt: skip
+)
 def test_invalid_hours_are_rejected(texts: list[str]) -> None:
     with pytest.raises(ValueError, match=HOURS_RULE):
         parse_meeting_times(texts)
@@ -121,9 +127,10 @@ def test_retry_with_other_hours_or_section_is_a_conflict(driver: Driver) -> None
     [
         (Requirements(hours=(118, 96)), f"hours (horario) {HOURS_RULE}"),
         (Requirements(hours=(280, 290)), "hours (horario) must"),
-        (Requirements(hours=(2016, 2017)), "hours (horario) must"), (Requirements(group=" 02"), "group (grupo) must"),
+        (Requirements(hours=(2016, 2017)), "hours (horario) must"),
+        (Requirements(group=" 02"), "group (grupo) must"),
     ],
-)  # fmt: skip
+)
 def test_a20_invalid_hours_or_section_name_is_rejected(
     driver: Driver, requirements: Requirements, message: str
 ) -> None:
@@ -154,9 +161,7 @@ def test_shared_room_can_be_closed_only_if_all_its_sections_move(driver: Driver)
     driver.allocate("t3", 1, 0, program_id=2, program="Arte", fit=Requirements(60, hours=TUESDAY))
     assert driver.do(move(("t1", "A1", None), closes=("A1",))).reason == "room A1 is not free: it belongs to Física"
     move_refusal = driver.do(move(("t1", "A1", None), ("t2", "A1", None), closes=("A1",)))
-    assert move_refusal.reason == (
-        "no other room with 45 seats is free at TU 10:00-12:00 for Física instead of A1"
-    )  # fmt: skip
+    assert move_refusal.reason == ("no other room with 45 seats is free at TU 10:00-12:00 for Física instead of A1")
     driver.do(Release("t3", 1, ANA, "canceled"))
     assert isinstance(driver.do(move(("t1", "A1", None), ("t2", "A1", None), closes=("A1",))), TermChangeResult)
     assert rooms_of(driver, "t1") == rooms_of(driver, "t2") == ("A2",)
@@ -198,8 +203,9 @@ def test_denial_names_suitable_rooms_and_their_occupants_at_those_hours(driver: 
     first, _, third, denied = history.decided
     reason = build_explanation(history, denied)
     assert (reason.taken_more, [(blocker.rooms, [by.request for by in blocker.by]) for blocker in reason.taken]) == (
-        0, [(["A1"], [first]), (["A2"], [third])],
-    )  # fmt: skip
+        0,
+        [(["A1"], [first]), (["A2"], [third])],
+    )
     assert result_reason_in_words(reason, "en") == (
         "The request was for one classroom with 45 seats for section 07, "
         "every week on Monday 9:00–11:00, Tuesday 9:00–10:00. "

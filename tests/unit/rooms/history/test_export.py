@@ -48,10 +48,19 @@ def test_sequence_numbers_have_no_gaps_and_every_line_the_same_fields(lines: lis
 
 def test_reserved_event_is_exported_with_room_and_program_names(lines: list[dict[str, object]]) -> None:
     assert body(lines, "Reserved") == {
-        "transaction_id": TRANSACTION, "faculty_id": 3, "program_id": 1, "program": "Sistemas", "term": "2025-2",
-        "asked": {"classrooms": 2, "labs": 1}, "partial": False, "policy": "whole-then-mobile/1",
-        "classrooms": ["B01-C01", "B01-C02"], "labs": ["B01-L01"], "mobile": [], "deadline": 6_000_000,
-    }  # fmt: skip
+        "transaction_id": TRANSACTION,
+        "faculty_id": 3,
+        "program_id": 1,
+        "program": "Sistemas",
+        "term": "2025-2",
+        "asked": {"classrooms": 2, "labs": 1},
+        "partial": False,
+        "policy": "whole-then-mobile/1",
+        "classrooms": ["B01-C01", "B01-C02"],
+        "labs": ["B01-L01"],
+        "mobile": [],
+        "deadline": 6_000_000,
+    }
 
 
 def test_other_events_are_exported_with_named_fields(lines: list[dict[str, object]]) -> None:
@@ -65,10 +74,16 @@ def test_other_events_are_exported_with_named_fields(lines: list[dict[str, objec
     assert body(lines, "AlertRaised") == {"code": "NOT_ENOUGH_ROOMS", "term": "2025-2"}
     assert body(lines, "OutageExtended") == {"by_us": 1_000}
     assert body(lines, "Denied") == {
-        "transaction_id": "denied", "faculty_id": 3, "program_id": 1, "program": "Sistemas", "term": "2025-2",
-        "asked": {"classrooms": 900, "labs": 0}, "partial": False, "policy": "whole-then-mobile/1",
+        "transaction_id": "denied",
+        "faculty_id": 3,
+        "program_id": 1,
+        "program": "Sistemas",
+        "term": "2025-2",
+        "asked": {"classrooms": 900, "labs": 0},
+        "partial": False,
+        "policy": "whole-then-mobile/1",
         "code": "NOT_ENOUGH_ROOMS",
-    }  # fmt: skip
+    }
 
 
 def test_an_opened_term_lists_its_rooms(lines: list[dict[str, object]]) -> None:

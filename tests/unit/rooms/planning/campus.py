@@ -11,9 +11,11 @@ from tests.unit.rooms.driver import Driver
 TERM = "2025-2"
 MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 ROOMS = (
-    Room("computers", CLASSROOM, "A", 30, ("pc",)), Room("plain", CLASSROOM, "A", 40, ()),
-    Room("large", CLASSROOM, "A", 90, ()), Room("lab", LAB, "A", 30, ()),
-)  # fmt: skip
+    Room("computers", CLASSROOM, "A", 30, ("pc",)),
+    Room("plain", CLASSROOM, "A", 40, ()),
+    Room("large", CLASSROOM, "A", 90, ()),
+    Room("lab", LAB, "A", 30, ()),
+)
 
 
 def campus() -> Driver:

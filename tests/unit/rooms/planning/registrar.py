@@ -144,9 +144,15 @@ class Registrar:
     def _reserve(self, transaction_id, request, requirements, planned=None):
         number = self.programs.setdefault(request[3], len(self.programs) + 1)
         answer = self.driver.reserve(
-            transaction_id, *request[4:6], fit=requirements, planned=planned, program=request[3], program_id=number,
-            faculty_id=request[2], faculty=FACULTIES[request[2]],
-        )  # fmt: skip
+            transaction_id,
+            *request[4:6],
+            fit=requirements,
+            planned=planned,
+            program=request[3],
+            program_id=number,
+            faculty_id=request[2],
+            faculty=FACULTIES[request[2]],
+        )
         return self.driver.accept(transaction_id, request[2]) if isinstance(answer, Proposal) else answer
 
     def send_as_released(self, rows, header=HEADER, *, cross_listed=False):
@@ -193,8 +199,9 @@ class Registrar:
     def rooms(self):
         return [
             f"{' / '.join(section.names)} {section.fit.seats} {format_hours_compactly(section.fit.hours)[:5]} {placement.room}"
-            for section in self.sections() for placement in section.placements
-        ]  # fmt: skip
+            for section in self.sections()
+            for placement in section.placements
+        ]
 
     def count(self, event):
         return len(self.driver.events(event))

@@ -65,8 +65,11 @@ def test_two_sections_swap_times_even_if_another_rows_change_is_refused():
 
 def test_a_long_list_is_amended_and_undone_in_one_correction():
     registrar = Registrar()
-    times = [f"{day} {minute // 60:02}:{minute % 60:02}-{minute // 60:02}:{minute % 60 + 5:02}"
-             for day in ("Mo", "Tu", "We", "Th", "Fr") for minute in range(480, 980, 10)]  # fmt: skip
+    times = [
+        f"{day} {minute // 60:02}:{minute % 60:02}-{minute // 60:02}:{minute % 60 + 5:02}"
+        for day in ("Mo", "Tu", "We", "Th", "Fr")
+        for minute in range(480, 980, 10)
+    ]
     rows = "\n".join(f"Art,{room}-{number},{{0}},{hours}," for room in "ab" for number, hours in enumerate(times))
     registrar.send(rows.format(20), in_order=True)
     names_before = registrar.rooms()
@@ -118,14 +121,17 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
     assert not classes.revisions
 
 
-@pytest.mark.parametrize(("text", "hours", "weeks"), [
-    ("Course,Exam Date,Start Time,End Time\nArt,12/14/2026,8:00,11:00", "MO 08:00-11:00", 1 << 15),
-    ("Course,Final Exam Date,Final Exam Time\nArt,2026-12-14,8:00-11:00", "MO 08:00-11:00", 1 << 15),
-    ("Asignatura,Día,Fecha del examen,Hora\nArt,lunes,14/12/2026,8-11", "MO 08:00-11:00", 1 << 15),
-    ("Course,Hours,Exam Date,Exam Time\nArt,Tu 9-10,2026-12-14,8:00-11:00", "TU 09:00-10:00", 0),
-    ("Course,Hours,Exam Date,Exam Time\nArt,Mo 9-10,2026-12-14,8:00-11:00", "MO 09:00-10:00", 0),
-    ("Course,Days,Start,End,Exam Date\nArt,MW,9:00,10:00,2026-12-14", "MO 09:00-10:00,WE 09:00-10:00", 0),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("text", "hours", "weeks"),
+    [
+        ("Course,Exam Date,Start Time,End Time\nArt,12/14/2026,8:00,11:00", "MO 08:00-11:00", 1 << 15),
+        ("Course,Final Exam Date,Final Exam Time\nArt,2026-12-14,8:00-11:00", "MO 08:00-11:00", 1 << 15),
+        ("Asignatura,Día,Fecha del examen,Hora\nArt,lunes,14/12/2026,8-11", "MO 08:00-11:00", 1 << 15),
+        ("Course,Hours,Exam Date,Exam Time\nArt,Tu 9-10,2026-12-14,8:00-11:00", "TU 09:00-10:00", 0),
+        ("Course,Hours,Exam Date,Exam Time\nArt,Mo 9-10,2026-12-14,8:00-11:00", "MO 09:00-10:00", 0),
+        ("Course,Days,Start,End,Exam Date\nArt,MW,9:00,10:00,2026-12-14", "MO 09:00-10:00,WE 09:00-10:00", 0),
+    ],
+)
 def test_exam_time_columns_are_used_only_when_importing_an_exam_list(text, hours, weeks):
     [request] = Registrar(has_dates=True).read(text).requests
     assert (request.fit.hours, request.fit.weeks) == (parse_meeting_times(hours.split(",")), weeks)

@@ -29,9 +29,11 @@ def meetings(registrar, program):
     """Return the date and room of each meeting of a course."""
     return sorted(
         (f"{meeting.day:%m-%d}", room)
-        for section in registrar.sections() if section.program == program
-        for room, when in section.placements for meeting in when.occurrences()
-    )  # fmt: skip
+        for section in registrar.sections()
+        if section.program == program
+        for room, when in section.placements
+        for meeting in when.occurrences()
+    )
 
 
 def days(registrar, program):

@@ -36,9 +36,11 @@ def test_preview_decides_rows_in_order_like_the_servers() -> None:
     driver.begin_epoch()
     driver.allocate("t1", 370, 0)
     requests = [
-        ImportedRequest(2, IDS[0], 1, "Sistemas", 4, 1), ImportedRequest(3, IDS[1], 2, "Piano", 7, 0),
-        ImportedRequest(4, IDS[2], 1, "SISTEMAS", 6, 0), ImportedRequest(5, IDS[3], 1, "Sistemas", 1, 0),
-    ]  # fmt: skip
+        ImportedRequest(2, IDS[0], 1, "Sistemas", 4, 1),
+        ImportedRequest(3, IDS[1], 2, "Piano", 7, 0),
+        ImportedRequest(4, IDS[2], 1, "SISTEMAS", 6, 0),
+        ImportedRequest(5, IDS[3], 1, "Sistemas", 1, 0),
+    ]
     preview_rows = preview_rows_of(driver, *requests)
     assert [preview_row.result.status for preview_row in preview_rows] == [ACCEPTED, DENIED, ACCEPTED, DENIED]
     assert [preview_row.had for preview_row in preview_rows] == [370, 0, 0, 375]

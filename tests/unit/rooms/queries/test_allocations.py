@@ -99,8 +99,9 @@ def test_ended_allocation_records_the_time_actor_and_reason(driver: Driver) -> N
     driver.do(CloseTerm("2025-2", "operator:eva"))
     allocations = allocation_history(driver)
     assert [(allocation.state, allocation.ended_by) for allocation in allocations.all()] == [
-        (CLOSED, "operator:eva"), (RELEASED, "operator:ana"),
-    ]  # fmt: skip
+        (CLOSED, "operator:eva"),
+        (RELEASED, "operator:ana"),
+    ]
     driver.allocate("kept", 3, 0, term="2026-1")
     driver.do(Release("kept", 1, "faculty:1", ""))
     assert [

@@ -32,9 +32,10 @@ def test_request_lifecycles_agree_with_the_log(steps: list[Any]) -> None:
     lifecycles = requests.search(limit=ALL)
     assert [lifecycle.number for lifecycle in lifecycles] == [
         batch.first_seq + entry.offset
-        for batch in reversed(driver.batches) for entry in reversed(batch.entries)
+        for batch in reversed(driver.batches)
+        for entry in reversed(batch.entries)
         if entry.type in ("Reserved", "Denied")
-    ]  # fmt: skip
+    ]
     assert all(
         requests.lifecycle_of(lifecycle.number) == lifecycle
         and lifecycle in requests.find_by_id(lifecycle.transaction_id)
@@ -118,9 +119,14 @@ def test_lifecycle_records_how_and_when_the_request_ended(driver: Driver) -> Non
     requests = RequestQuery(history_of(driver))
     by_id = {lifecycle.transaction_id: lifecycle for lifecycle in requests.search()}
     assert {name: lifecycle.result for name, lifecycle in by_id.items()} == {
-        "yes": CONFIRMED, "no": REJECTED, "late": EXPIRED, "back": RELEASED, "open": EXPIRED, "none": DENIED,
+        "yes": CONFIRMED,
+        "no": REJECTED,
+        "late": EXPIRED,
+        "back": RELEASED,
+        "open": EXPIRED,
+        "none": DENIED,
         "held": HELD,
-    }  # fmt: skip
+    }
     assert by_id["back"].ended is not None and by_id["back"].ended.reason == "the roof leaks"
     assert (by_id["none"].answered, by_id["none"].deadline_us, by_id["none"].classrooms) == (None, None, ())
     assert by_id["late"].answered is not None and by_id["late"].answered.ts_us == driver.now_us
@@ -170,9 +176,13 @@ def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
     for number in range(1_000):
         name = f"t{number}"
         answer = driver.reserve(
-            name, random.randint(0, 6), random.randint(1, 4), partial=random.random() < 0.3,
-            term=f"term-{number // 10}", program_id=random.randint(1, 5),
-        )  # fmt: skip
+            name,
+            random.randint(0, 6),
+            random.randint(1, 4),
+            partial=random.random() < 0.3,
+            term=f"term-{number // 10}",
+            program_id=random.randint(1, 5),
+        )
         if isinstance(answer, Proposal) and random.random() < 0.8:
             driver.do(Answer(name, 1, accept=random.random() < 0.8))
             if random.random() < 0.4:
@@ -198,9 +208,13 @@ def _check_reason(state: RoomsMachine, history: RequestHistory, lifecycle: Reque
     """Check a request's explanation against the `state` before its decision, and return the reason code."""
     reason, term = build_explanation(history, lifecycle.number), state.inventory.terms[lifecycle.term]
     command = request(
-        lifecycle.transaction_id, lifecycle.asked_classrooms, lifecycle.asked_labs, program_id=lifecycle.program_id,
-        term=lifecycle.term, partial=lifecycle.partial,
-    )  # fmt: skip
+        lifecycle.transaction_id,
+        lifecycle.asked_classrooms,
+        lifecycle.asked_labs,
+        program_id=lifecycle.program_id,
+        term=lifecycle.term,
+        partial=lifecycle.partial,
+    )
     answer = state.decide(command, now_us).answer
     granted_rooms = answer[1:4] if isinstance(answer, Proposal) else ((), (), ())
     assert (lifecycle.classrooms, lifecycle.labs, lifecycle.mobile) == granted_rooms
@@ -243,7 +257,7 @@ def test_event_log_lists_and_filters_events(driver: Driver) -> None:
     events = log.events(limit=ALL)
     assert [(event.seq, event.ts_us, event.epoch, event.type, event.actor) for event in reversed(events)] == [
         (seq, batch.ts_us, batch.epoch, entry.type, entry.actor) for seq, (batch, entry) in enumerate(entries, 1)
-    ]  # fmt: skip
+    ]
     [second] = RequestQuery(history).find_by_id("t2")
     assert {event.request for event in log.events(faculty_ids=[2])} == {second.number}
     assert [event.type for event in log.events(faculty_ids=[2])] == ["Expired", "Reserved"]

@@ -63,8 +63,10 @@ def test_reallocated_room_lists_both_assignments_in_order(driver: Driver) -> Non
     driver.allocate("second", 1, 0, program_id=2, program="Física")
     first, second = (
         batch.first_seq + entry.offset
-        for batch in driver.batches for entry in batch.entries if entry.type == "Reserved"
-    )  # fmt: skip
+        for batch in driver.batches
+        for entry in batch.entries
+        if entry.type == "Reserved"
+    )
     query = RoomStatusQuery(history_of(driver))
     assert query.history("B1-c0") == [RoomAssignment("2025-2", first, False), RoomAssignment("2025-2", second, False)]
     assert query.history("B2-c0") == [RoomAssignment("2025-2", first, True)]  # for the fifth lab

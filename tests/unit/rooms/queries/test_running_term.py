@@ -130,20 +130,27 @@ def test_timetable_of_a_joined_room_includes_its_parts():
     assert [(meeting.group, meeting.room.id) for meeting in meetings] == [("large", "A+B"), ("small", "A")]
 
 
-@pytest.mark.parametrize(("fields", "amendment", "whole_term", "from_today"), [
-    (FROM_TODAY, None, "Mon 8:00–10:00, March 15 to April 5", "Mon 8:00–10:00"),
-    ({"last": "2027-03-15"}, None, "Mon 8:00–10:00, February 22 to March 15", None),
-    ({}, (on("2027-03-15"), {"cancels": True}), "Mon 8:00–10:00, except March 15", None),
-    ({}, (on("2027-03-01"), {"cancels": True}), "Mon 8:00–10:00, except March 1", "Mon 8:00–10:00"),
-    (
-        {}, (FROM_TODAY, {"hours": parse_meeting_times(["MO 09:00-11:00"])}),
-        "Mon 8:00–10:00, February 22 to March 8; Mon 9:00–11:00, March 15 to April 5", "Mon 9:00–11:00",
-    ),
-    (
-        {"hours": (), "dates": (("2027-03-15", 480, 600), ("2027-03-23", 480, 600))}, None,
-        "March 15 and March 23, 8:00–10:00", None,
-    ),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("fields", "amendment", "whole_term", "from_today"),
+    [
+        (FROM_TODAY, None, "Mon 8:00–10:00, March 15 to April 5", "Mon 8:00–10:00"),
+        ({"last": "2027-03-15"}, None, "Mon 8:00–10:00, February 22 to March 15", None),
+        ({}, (on("2027-03-15"), {"cancels": True}), "Mon 8:00–10:00, except March 15", None),
+        ({}, (on("2027-03-01"), {"cancels": True}), "Mon 8:00–10:00, except March 1", "Mon 8:00–10:00"),
+        (
+            {},
+            (FROM_TODAY, {"hours": parse_meeting_times(["MO 09:00-11:00"])}),
+            "Mon 8:00–10:00, February 22 to March 8; Mon 9:00–11:00, March 15 to April 5",
+            "Mon 9:00–11:00",
+        ),
+        (
+            {"hours": (), "dates": (("2027-03-15", 480, 600), ("2027-03-23", 480, 600))},
+            None,
+            "March 15 and March 23, 8:00–10:00",
+            None,
+        ),
+    ],
+)
 def test_meetings_are_described_with_exact_dates(campus, fields, amendment, whole_term, from_today):
     campus.book("algebra", **fields)
     if amendment:

@@ -22,9 +22,14 @@ def denied_section():
     driver = Driver(RoomsMachine(Catalog.in_given_order(Room(name, "classroom", "A", *rest) for name, *rest in ROOMS)))
     driver.begin_epoch()
     for number, (name, seats, when) in enumerate(
-        (("Art", 40, "MO 08:00-10:00"), ("Law", 40, "MO 10:00-12:00"), ("Math", 50, "MO 09:00-11:00"),
-         ("Music", 40, "FR 09:00-11:00")), 1,
-    ):  # fmt: skip
+        (
+            ("Art", 40, "MO 08:00-10:00"),
+            ("Law", 40, "MO 10:00-12:00"),
+            ("Math", 50, "MO 09:00-11:00"),
+            ("Music", 40, "FR 09:00-11:00"),
+        ),
+        1,
+    ):
         driver.allocate(
             name, 1, 0, program_id=number, program=name, fit=Requirements(seats, hours=parse_meeting_times([when]))
         )

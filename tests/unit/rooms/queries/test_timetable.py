@@ -39,8 +39,10 @@ def test_room_timetable_remains_available_after_the_term_is_closed(history: Requ
         for meeting in weekly_timetable(history, TERM, room="A1")
     ]
     assert meetings == [
-        (0, 480, 590, "Física", "01", 45), (0, 600, 1440, "Física", "02", 40), (2, 480, 590, "Física", "01", 45),
-    ]  # fmt: skip
+        (0, 480, 590, "Física", "01", 45),
+        (0, 600, 1440, "Física", "02", 40),
+        (2, 480, 590, "Física", "01", 45),
+    ]
     assert weekly_timetable(history, TERM, history.seq) == []
 
 

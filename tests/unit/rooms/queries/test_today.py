@@ -64,10 +64,14 @@ def test_free_room_grid_equals_a_count_from_the_replies(seed):
         grid = overview_of(history, TERM, day).day
         for hour in range(24):
             used = {
-                room for booked_rooms, weekday, start, end, week in bookings for room in booked_rooms
-                if weekday == day.weekday() and start < 60 * hour + 60 and 60 * hour < end
+                room
+                for booked_rooms, weekday, start, end, week in bookings
+                for room in booked_rooms
+                if weekday == day.weekday()
+                and start < 60 * hour + 60
+                and 60 * hour < end
                 and (week == offset // 7 + 1 if week else day != labor_day)
-            }  # fmt: skip
+            }
             free = {room.id for room in rooms[:-1]} - used - ({"B-2"} if day == sunday and hour in (9, 10) else set())
             assert {room.id for room in grid.total.free[hour]} == free, (day, hour)
             assert [len(building_grid.free[hour]) for building_grid in grid.buildings] == [

@@ -42,9 +42,10 @@ def test_utilization_counts_only_opening_hours_and_known_enrollments(driver: Dri
     driver.reserve("t5", 1, 0, fit=Requirements(needs=("B1",), hours=parse_meeting_times(["MO 12:00-13:00"])))
     query = utilization_of(driver)
     assert query.by_building() == {
-        "A": Utilization(2, 1_200, 240, 240, 60 / 80), "B": Utilization(1, 600, 240, 180, 10 / 40),
+        "A": Utilization(2, 1_200, 240, 240, 60 / 80),
+        "B": Utilization(1, 600, 240, 180, 10 / 40),
         "C": Utilization(1, 600, 600, 0, None),
-    }  # fmt: skip
+    }
     assert {room.id: usage.used for room, usage in query.by_room().items()} == {
         "A1": 120,
         "A2": 120,
@@ -52,8 +53,9 @@ def test_utilization_counts_only_opening_hours_and_known_enrollments(driver: Dri
         "C2": 600,
     }
     assert {name: (usage.rooms, usage.used) for name, usage in query.by_faculty().items()} == {
-        "Ingeniería": (4, 1_020), "Artes": (1, 60),
-    }  # fmt: skip
+        "Ingeniería": (4, 1_020),
+        "Artes": (1, 60),
+    }
     assert query.overall().used_fraction == 1_080 / 2_400
 
 

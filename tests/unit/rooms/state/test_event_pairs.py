@@ -29,10 +29,14 @@ def commands(seed):
         hours = parse_meeting_times(
             [f"MO {start:02}:{random.choice(['00', '30'])}-{start + random.randint(1, 3):02}:00"]
         )
-        requirements = random.choice([
-            None, Requirements(hours=hours), Requirements(hours=hours, weeks=random.randint(1, 7)),
-            Requirements(hours=hours, details=(("title", "Cálculo"),), origin=(("key", str(number)),)),
-        ])  # fmt: skip
+        requirements = random.choice(
+            [
+                None,
+                Requirements(hours=hours),
+                Requirements(hours=hours, weeks=random.randint(1, 7)),
+                Requirements(hours=hours, details=(("title", "Cálculo"),), origin=(("key", str(number)),)),
+            ]
+        )
         faculty_id, counts = random.randint(1, 2), (random.randint(1, 9), random.randint(0, 3))
         yield Reserve(
             f"t{number // 2}", faculty_id, "F", 1, "P", "T", *counts, fit=requirements, accept=random.random() < 0.7

@@ -108,9 +108,14 @@ def test_request_keeps_its_given_transaction_id(context: Context) -> None:
     silent_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
     timeout = AdaptiveTimeout(min_us=1, max_us=600_000)
     reply = ask(
-        FACULTY, sockets.bound_endpoint(silent_router), REQUEST, timeout,
-        context=context, security=OPEN, encoding=Encoding.JSON,
-    )  # fmt: skip
+        FACULTY,
+        sockets.bound_endpoint(silent_router),
+        REQUEST,
+        timeout,
+        context=context,
+        security=OPEN,
+        encoding=Encoding.JSON,
+    )
     silent_router.close()
     assert isinstance(reply, NoAnswer)
     assert reply.transaction_id == "mine"

@@ -52,13 +52,24 @@ class Faculty:
     """A FacultyCore with a clock in ms, and shortcuts that deliver messages to it."""
 
     def __init__(
-        self, in_flight_max: int = 100, programs: ProgramRegistry | None = None, answer_ms: int = ANSWER_MS,
-        one_round_trip: bool = False, accepts=accept_if_covered,
-    ) -> None:  # fmt: skip
+        self,
+        in_flight_max: int = 100,
+        programs: ProgramRegistry | None = None,
+        answer_ms: int = ANSWER_MS,
+        one_round_trip: bool = False,
+        accepts=accept_if_covered,
+    ) -> None:
         settings = FacultySettings(
-            3, "Ingeniería", "2025-2", ENDPOINTS, RETRY_MS * MS, answer_ms * MS, SILENCE_MS * MS, in_flight_max,
+            3,
+            "Ingeniería",
+            "2025-2",
+            ENDPOINTS,
+            RETRY_MS * MS,
+            answer_ms * MS,
+            SILENCE_MS * MS,
+            in_flight_max,
             one_round_trip,
-        )  # fmt: skip
+        )
         id_counter: Iterator[int] = iter(range(10**6))
         draw_id: Callable[[], str] = lambda: f"drawn-{next(id_counter)}"  # noqa: E731 - shorter than a function
         self.core = FacultyCore(settings, programs or ProgramRegistry({"Sistemas": 1}), draw_id, accepts)
@@ -807,8 +818,10 @@ def test_a10_retry_that_adds_derived_hours_and_weeks_to_its_dates_is_not_a_confl
     faculty.ask(REQUEST._replace(fit=requirements._replace(hours=(96, 120), weeks=8, since="2027-03-11")), "r2")
     faculty.ask(REQUEST._replace(fit=Requirements(hours=(96, 120), weeks=8)), "r3")
     assert answers(faculty.receive(ACCEPTED)) == [
-        ("r1", "ACCEPTED", None), ("r2", "ACCEPTED", None), ("r3", "INVALID", "CONFLICT"),
-    ]  # fmt: skip
+        ("r1", "ACCEPTED", None),
+        ("r2", "ACCEPTED", None),
+        ("r3", "INVALID", "CONFLICT"),
+    ]
 
 
 def test_a10_faculty_defers_to_the_server_on_a_retry_with_different_requirements(faculty: Faculty) -> None:

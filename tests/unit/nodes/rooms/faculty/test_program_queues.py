@@ -170,9 +170,13 @@ def test_queue_overflow_gets_a_few_busy_replies_and_the_rest_is_counted(programs
 def test_unexpected_exception_drops_one_request_and_frees_its_in_flight_slot(monkeypatch) -> None:
     programs, errors = Programs(), []
     programs.backlogs = ProgramQueues(
-        programs.core, RateLimits(in_flight_max=1), programs.ignored, lambda _session: False, "async",
+        programs.core,
+        RateLimits(in_flight_max=1),
+        programs.ignored,
+        lambda _session: False,
+        "async",
         lambda error, _now: errors.append(type(error)),
-    )  # fmt: skip
+    )
     decode = wire.decode_program_request
     monkeypatch.setattr(wire, "decode_program_request", lambda data: 1 / 0 if data == b"bad" else decode(data))
     programs.enqueue("ana", b"bad")

@@ -105,8 +105,9 @@ def test_malformed_request_is_answered_and_counted(frontend: SimulatedFrontend) 
     frontend.send(b'{"tipo":"SOL","transaction_id":"t1"}', b"\xc1")
     answers = [parse(payload).items[0] for _, payload in frontend.core.outbox.flush()]
     assert {res["transaction_id"]: (res["status"], res["code"]) for res in answers} == {
-        "t1": ("INVALID", "BAD_FIELD"), "": ("INVALID", "BAD_FIELD")
-    }  # fmt: skip
+        "t1": ("INVALID", "BAD_FIELD"),
+        "": ("INVALID", "BAD_FIELD"),
+    }
     assert (frontend.core.ignored_messages["bad field"], frontend.core.ignored_messages["not_encoded"]) == (1, 1)
 
 
@@ -206,12 +207,25 @@ def test_metrics_always_include_configured_terms_and_every_quota(frontend: Simul
         frontend.send(msgpack(ACK._replace(transaction_id=request.transaction_id, accept=request is not SOL)))
     labels = {"term": "2026-1", "kind": "classroom", "state": "free"}
     assert registry.get_sample_value("aulario_rooms", labels) == 14, "shown although no room is taken"
-    exported_terms = {sample.labels["term"] for family in registry.collect() for sample in family.samples
-             if family.name == "aulario_rooms"}  # fmt: skip
+    exported_terms = {
+        sample.labels["term"]
+        for family in registry.collect()
+        for sample in family.samples
+        if family.name == "aulario_rooms"
+    }
     assert len(exported_terms) == TERMS_SHOWN_MAX
-    used_ratios = {bound: registry.get_sample_value("aulario_bound_used_ratio", {"bound": bound}) for bound in (
-        "open_terms", "terms_ever", "transactions", "transactions_per_term", "holds", "faculties", "programs",
-    )}  # fmt: skip
+    used_ratios = {
+        bound: registry.get_sample_value("aulario_bound_used_ratio", {"bound": bound})
+        for bound in (
+            "open_terms",
+            "terms_ever",
+            "transactions",
+            "transactions_per_term",
+            "holds",
+            "faculties",
+            "programs",
+        )
+    }
     assert used_ratios["open_terms"] == 9 / 3_072
     assert used_ratios["transactions_per_term"] == 1 / 1_000_000
     assert all(ratio is not None for ratio in used_ratios.values())

@@ -30,9 +30,13 @@ VERBS = (Reserve, Answer, ReleaseRequest, CloseRequest, OpenRequest, CorrectRequ
 CAM = CorrectRequest("c1", "2026-1", "the projector is broken", changes=(Change(3, "t1", "B01-C01", ""),))
 ABR = OpenRequest("o1", "2027-1", LABELLED.rooms)
 SAMPLE_REQUESTS: dict[type, ServerRequest] = {
-    Reserve: SOL, Answer: ACK._replace(faculty_id=3), ReleaseRequest: LIB, CloseRequest: CIE,
-    OpenRequest: ABR, CorrectRequest: CAM,
-}  # fmt: skip
+    Reserve: SOL,
+    Answer: ACK._replace(faculty_id=3),
+    ReleaseRequest: LIB,
+    CloseRequest: CIE,
+    OpenRequest: ABR,
+    CorrectRequest: CAM,
+}
 PERMITTED = {
     "faculty:3": (Reserve, Answer, ReleaseRequest, CorrectRequest),
     "operator:ana": (ReleaseRequest, CloseRequest, OpenRequest, CorrectRequest),
@@ -139,10 +143,15 @@ def test_correction_is_idempotent_and_later_results_show_the_current_rooms(
     assert ask(frontend, SOL, FACULTY, pattern) == allocation._replace(now=(*other_rooms, *allocation.labs))
 
 
-@pytest.mark.parametrize("fields", [
-    {"closes": ("B02-C01",)}, {"reopens": ("B02-C01",)}, {"changes": (Change(3, "t1", "B01-C01", "B02-C01"),)},
-    {"changes": (Change(4, "t1", "B01-C01", ""),)},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"closes": ("B02-C01",)},
+        {"reopens": ("B02-C01",)},
+        {"changes": (Change(3, "t1", "B01-C01", "B02-C01"),)},
+        {"changes": (Change(4, "t1", "B01-C01", ""),)},
+    ],
+)
 def test_cp11_faculty_correction_may_only_release_its_own_rooms(
     frontend: SimulatedFrontend, fields: dict[str, Any]
 ) -> None:

@@ -32,9 +32,16 @@ EXAM = ("2027-03-17", 9 * 60, 24 * 60)
 ODD_WEEKS = week_mask(range(1, 54, 2))
 RECEIPT = Receipt(1, 5, "ab", 2)
 SERIES = Requirements(
-    hours=MONDAY, weeks=week_mask([4, 5]), details=(("instructor", "Ñandú"), ("title", "Optics")), skips_breaks=True,
-    since=TODAY, first=FIRST, last=LAST, term_start="2027-02-22", origin=(("hours", "x" * 450), ("key", "")),
-)  # fmt: skip
+    hours=MONDAY,
+    weeks=week_mask([4, 5]),
+    details=(("instructor", "Ñandú"), ("title", "Optics")),
+    skips_breaks=True,
+    since=TODAY,
+    first=FIRST,
+    last=LAST,
+    term_start="2027-02-22",
+    origin=(("hours", "x" * 450), ("key", "")),
+)
 RESOLVED = SERIES._replace(
     dates=(EXAM,), schedule=((*MONDAY, ODD_WEEKS),), cancelled=(FIRST,), earlier_seats=((TODAY, 0), (FIRST, 40))
 )
@@ -126,8 +133,9 @@ def test_messages_without_new_fields_keep_their_released_length():
 
 def test_request_dates_are_encoded_in_the_horario_field():
     assert sent_map(program_request(hours=MONDAY, first=FIRST, since=TODAY))["horario"] == {
-        "semanal": ["MO 08:00-10:00"], "desde": FIRST,
-    }  # fmt: skip
+        "semanal": ["MO 08:00-10:00"],
+        "desde": FIRST,
+    }
     assert sent_map(sol(Requirements(dates=(EXAM,))))["horario"] == {"fechas": ["2027-03-17 09:00-24:00"]}
     assert sent_map(sol(SERIES._replace(first="", last="")))["horario"] == ["MO 08:00-10:00"]
 

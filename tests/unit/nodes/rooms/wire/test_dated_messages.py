@@ -28,27 +28,38 @@ COR = PlacementsRequest("t", "2026-2", "painting")
 
 
 @pytest.mark.parametrize("encoding", Encoding)
-@pytest.mark.parametrize("message", [
-    DatesRequest("t", "2026-2", "2026-08-31", None, (("2026-09-07", "2026-09-07", "Labor Day"),), ("2026-10-12",)),
-    COR._replace(closes=("A-1",), changes=CHANGES, at=(Period(MONDAY), Period((), 6)), allow_unplaced=True),
-    COR._replace(amendments=(Amendment(1, "a", 0, (), 0), Amendment(1, "b", hours=MONDAY)), exact=True),
-    COR._replace(closures=(RoomPeriod("A-1", False, MONDAY), RoomPeriod("A-2", True, (), 4))),
-    Reserve("t", 1, "F", 1, "P", "2026-2", 1, 0, fit=Requirements(also=("BIOL 3560 B",))),
-    TermChangeReply("t", "2026-2", None, CHANGES),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "message",
+    [
+        DatesRequest("t", "2026-2", "2026-08-31", None, (("2026-09-07", "2026-09-07", "Labor Day"),), ("2026-10-12",)),
+        COR._replace(closes=("A-1",), changes=CHANGES, at=(Period(MONDAY), Period((), 6)), allow_unplaced=True),
+        COR._replace(amendments=(Amendment(1, "a", 0, (), 0), Amendment(1, "b", hours=MONDAY)), exact=True),
+        COR._replace(closures=(RoomPeriod("A-1", False, MONDAY), RoomPeriod("A-2", True, (), 4))),
+        Reserve("t", 1, "F", 1, "P", "2026-2", 1, 0, fit=Requirements(also=("BIOL 3560 B",))),
+        TermChangeReply("t", "2026-2", None, CHANGES),
+    ],
+)
 def test_dated_message_round_trips_over_the_wire_and_through_a_worker(message, encoding):
     decode = wire.decode_any_reply if isinstance(message, TermChangeReply) else wire.decode_requests
     [decoded] = decode(wire.encode(message, encoding)).messages
     assert repr(decoded) == repr(from_tagged_tuple(unpack(pack(to_tagged_tuple(message))))) == repr(message)
 
 
-@pytest.mark.parametrize("fields", [
-    {"cuando": []}, {"cuando": None}, {"cuando": [{}]}, {"cuando": [{"semanas": []}]}, {"cuando": [{"semana": ["7"]}]},
-    {"cuando": [{"horario": [], "semanas": ["7"]}]},
-    {"cambios": [{"faculty_id": 1, "transaccion": "a", "de": "A-1", "semanas": []}]},
-    {"necesita": [{"faculty_id": 1, "transaccion": "a", "horario": []}]},
-    {"tipo": "FEC", "desde": "20260831"}, {"tipo": "FEC", "pausas": [["2026-09-07", "Labor Day"]]},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"cuando": []},
+        {"cuando": None},
+        {"cuando": [{}]},
+        {"cuando": [{"semanas": []}]},
+        {"cuando": [{"semana": ["7"]}]},
+        {"cuando": [{"horario": [], "semanas": ["7"]}]},
+        {"cambios": [{"faculty_id": 1, "transaccion": "a", "de": "A-1", "semanas": []}]},
+        {"necesita": [{"faculty_id": 1, "transaccion": "a", "horario": []}]},
+        {"tipo": "FEC", "desde": "20260831"},
+        {"tipo": "FEC", "pausas": [["2026-09-07", "Labor Day"]]},
+    ],
+)
 def test_empty_or_malformed_times_are_refused(fields):
     payload = json.dumps({"tipo": "COR", "transaction_id": "t", "semester": "2026-2", "reason": "x"} | fields)
     [message] = wire.decode_requests(payload.encode()).messages
@@ -68,10 +79,13 @@ def test_a_faculty_may_only_correct_its_own_requests():
     faculty = Principal("faculty", "1")
     assert why_forbidden(faculty, COR._replace(changes=CHANGES, amendments=(Amendment(1, "c", 9),)), None) is None
     for request in (
-        COR._replace(closes=("A-1",)), COR._replace(reopens=("A-1",)), COR._replace(amendments=(Amendment(2, "c", 9),)),
-        COR._replace(changes=(Change(2, "a", "A-1", ""),)), DatesRequest("t", "2026-2"),
+        COR._replace(closes=("A-1",)),
+        COR._replace(reopens=("A-1",)),
+        COR._replace(amendments=(Amendment(2, "c", 9),)),
+        COR._replace(changes=(Change(2, "a", "A-1", ""),)),
+        DatesRequest("t", "2026-2"),
         COR._replace(closures=(RoomPeriod("A-1", True, MONDAY),)),
-    ):  # fmt: skip
+    ):
         assert why_forbidden(faculty, request, None) is not None
         assert why_forbidden(Principal("operator", "ana"), request, None) is None
 

@@ -36,15 +36,47 @@ def test_msgspec_annotation_agrees_with_the_python_reader(form):
 
 
 REQUIREMENTS = {
-    "puestos": 30, "requiere": ["projector"], "prefiere": ["B1"], "horario": ["MO 08:00-09:50"], "grupo": "G1",
-    "semanas": ["1-7"], "tambien": ["Física"], "detalles": {"title": "Cálculo"}, "serie": True, "hoy": "2026-10-14",
-    "inicio": "2026-08-31", "origen": {"key": ["a", "b"]},
-}  # fmt: skip
+    "puestos": 30,
+    "requiere": ["projector"],
+    "prefiere": ["B1"],
+    "horario": ["MO 08:00-09:50"],
+    "grupo": "G1",
+    "semanas": ["1-7"],
+    "tambien": ["Física"],
+    "detalles": {"title": "Cálculo"},
+    "serie": True,
+    "hoy": "2026-10-14",
+    "inicio": "2026-08-31",
+    "origen": {"key": ["a", "b"]},
+}
 CANDIDATES = [
-    None, True, 0, 7, 500, 5_000, -1, 1.0, "", "t", "ACCEPT", "ACCEPTED", "2026-10-14", "é" * 201, "\ud800" * 201,
-    b"a", [], ["A1"], [1], ["A1\tlab\tB\t20"], ["2026-10-14 08:00-09:50"], {}, {"hoy": "2026-10-14"},
-    {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2}, {"tipo": "activar"}, *REQUIREMENTS.values(),
-]  # fmt: skip
+    None,
+    True,
+    0,
+    7,
+    500,
+    5_000,
+    -1,
+    1.0,
+    "",
+    "t",
+    "ACCEPT",
+    "ACCEPTED",
+    "2026-10-14",
+    "é" * 201,
+    "\ud800" * 201,
+    b"a",
+    [],
+    ["A1"],
+    [1],
+    ["A1\tlab\tB\t20"],
+    ["2026-10-14 08:00-09:50"],
+    {},
+    {"hoy": "2026-10-14"},
+    {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2},
+    {"tipo": "activar"},
+    *REQUIREMENTS.values(),
+]
 
 
 def outcome_of(read, *arguments):

@@ -40,9 +40,14 @@ ACK: dict[str, Any] = {"tipo": "ACK", "transaction_id": "t1", "confirm": "ACCEPT
 LIB: dict[str, Any] = {"tipo": "LIB", "transaction_id": "t1", "faculty_id": 3, "reason": "gotera"}
 CIE: dict[str, Any] = {"tipo": "CIE", "transaction_id": "q1", "semester": "2025-2"}
 CER: dict[str, Any] = {
-    "tipo": "CER", "transaction_id": "q1", "semester": "2025-2", "salones": 2_000, "laboratorios": 60, "reservas": 1,
+    "tipo": "CER",
+    "transaction_id": "q1",
+    "semester": "2025-2",
+    "salones": 2_000,
+    "laboratorios": 60,
+    "reservas": 1,
     "recibo": {"epoch": 2, "seq": 9, "hash": "ab" * 32, "copias": 2},
-}  # fmt: skip
+}
 RESERVE = Reserve("t1", 3, "Ingeniería", 12, "Sistemas", "2025-2", 7, 2)
 PROPOSAL = Proposal("t1", ("C1", "C2"), ("L1",), ("C3",), 1_760_000_000_000_000)
 ACCEPTED = Res("t1", "ACCEPTED", None, None, ("C1", "C2"), ("L1",), ("C3",), Receipt(2, 9, "ab" * 32, 2))
@@ -69,8 +74,9 @@ def test_request_and_ack_messages_decode_to_reserve_and_answer_commands(encode_f
 @both_encodings
 def test_release_and_term_close_messages_decode_to_their_request_types(encode_fields: Any) -> None:
     assert wire.decode_requests(encode_fields([LIB, CIE])).messages == [
-        ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2"),
-    ]  # fmt: skip
+        ReleaseRequest("t1", 3, "gotera"),
+        CloseRequest("q1", "2025-2"),
+    ]
     assert wire.decode_requests(encode_fields(with_fields(LIB, reason=""))).messages == [ReleaseRequest("t1", 3, "")]
     assert wire.decode_requests(encode_fields(with_fields(CIE, actor="operator:eva"))).messages == [
         CloseRequest("q1", "2025-2")
@@ -210,9 +216,13 @@ def test_error_names_the_invalid_field_of_a_release_or_term_close_request(
 @both_encodings
 @pytest.mark.parametrize(
     ("changes", "field"),
-    [({"salones": -1}, "salones"), ({"reservas": True}, "reservas"), ({"recibo": ...}, "recibo"),
-     ({"semester": 7}, "semester")],
-)  # fmt: skip
+    [
+        ({"salones": -1}, "salones"),
+        ({"reservas": True}, "reservas"),
+        ({"recibo": ...}, "recibo"),
+        ({"semester": 7}, "semester"),
+    ],
+)
 def test_error_names_the_invalid_field_of_a_term_closed_reply(
     encode_fields: Any, changes: dict[str, Any], field: str
 ) -> None:

@@ -17,18 +17,25 @@ from projections.rooms.domain.catalog import OwningFaculty, Room
 from tests.unit.rooms.histories import LABELLED
 
 ABR = {
-    "tipo": "ABR", "transaction_id": "o1", "semester": "2026-2",
+    "tipo": "ABR",
+    "transaction_id": "o1",
+    "semester": "2026-2",
     "aulas": ["A1\tclassroom\tA\t40\tproyector", "A2\tclassroom\tA\t0", "A1+A2\tclassroom\tA\t75"],
     "unidas": {"A1+A2": ["A1", "A2"]},
-}  # fmt: skip
+}
 
 
 def test_term_open_message_encodes_each_room_as_one_tab_separated_string() -> None:
     [request] = wire.decode_requests(json.dumps(ABR).encode()).messages
-    assert request == OpenRequest("o1", "2026-2", (
-        Room("A1", "classroom", "A", 40, ("proyector",)), Room("A2", "classroom", "A", 0),
-        Room("A1+A2", "classroom", "A", 75, (), ("A1", "A2")),
-    ))  # fmt: skip
+    assert request == OpenRequest(
+        "o1",
+        "2026-2",
+        (
+            Room("A1", "classroom", "A", 40, ("proyector",)),
+            Room("A2", "classroom", "A", 0),
+            Room("A1+A2", "classroom", "A", 75, (), ("A1", "A2")),
+        ),
+    )
 
 
 @pytest.mark.parametrize("encoding", Encoding)

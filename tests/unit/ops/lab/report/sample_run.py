@@ -24,8 +24,9 @@ ASYNC, LBB = LoadSpec("async", 7, 2), LoadSpec("lbb", 10, 4)
 LOADS = (ASYNC, LBB)
 ROUNDS = tuple(
     LoadRound(load, f"{load.pattern}-{number}", 1_000_000 * number, 1_000_000 * number + 500_000)
-    for number in (1, 2) for load in LOADS
-)  # fmt: skip
+    for number in (1, 2)
+    for load in LOADS
+)
 STRIKE = PrimaryKill("a", 1, 5_000_000, 5_450_000, ["struck-0"])
 STEPS = (ConcurrencyStep(10, "stress-10", 6_000_000, 6_500_000), ConcurrencyStep(50, "stress-50", 7_000_000, 7_500_000))
 CASES = (
@@ -43,10 +44,13 @@ HOST = {"cores": 2, "machine": "x86_64", "kernel": "6.1", "python": "3.11"}
 RUN = RunRecord("2026-01-02T03:04:05+00:00", 12.5, 2, HOST, {"security": "none"}, ROUNDS, STRIKE, STEPS, CASES, USAGE)
 RECOVERY = FailoverTiming(2, "b", 40, 1, 410, 25, 3.5)
 ROOMS = [
-    {"term": "async-2", "name": "async 7+2",
-     "classrooms": {"free": 340, "held": 7, "confirmed": 33, "mobile": 4},
-     "labs": {"free": 50, "held": 2, "confirmed": 8, "mobile": 0}},
-]  # fmt: skip
+    {
+        "term": "async-2",
+        "name": "async 7+2",
+        "classrooms": {"free": 340, "held": 7, "confirmed": 33, "mobile": 4},
+        "labs": {"free": 50, "held": 2, "confirmed": 8, "mobile": 0},
+    },
+]
 
 
 def config(directory: Path) -> ClusterConfig:
@@ -57,17 +61,29 @@ def config(directory: Path) -> ClusterConfig:
 def final_reply(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED") -> FinalReply:
     """Return the reply to request `number`, which took `number` ms at its program."""
     return FinalReply(
-        1 if load is ASYNC else 2, PROGRAMS[number % 2], str(UUID(int=number)), term, load.classrooms, load.labs,
-        load.pattern, status, None, 2, 1, 4_990_000 + number, 1_000 * number,
-    )  # fmt: skip
+        1 if load is ASYNC else 2,
+        PROGRAMS[number % 2],
+        str(UUID(int=number)),
+        term,
+        load.classrooms,
+        load.labs,
+        load.pattern,
+        status,
+        None,
+        2,
+        1,
+        4_990_000 + number,
+        1_000 * number,
+    )
 
 
 def all_replies() -> list[FinalReply]:
     """Return the replies to ten requests per round. The last request of every round is denied."""
     requests = [
         final_reply(10 * index + number, load_round.term, load_round.load, "DENIED" if number == 9 else "ACCEPTED")
-        for index, load_round in enumerate(ROUNDS) for number in range(10)
-    ]  # fmt: skip
+        for index, load_round in enumerate(ROUNDS)
+        for number in range(10)
+    ]
     requests += [final_reply(100 + number, "struck-0", LOADS[number % 2]) for number in range(4)]
     requests.append(final_reply(200, "stress-10-0", ASYNC))
     requests.append(final_reply(201, "stress-10-0", ASYNC, "UNKNOWN"))

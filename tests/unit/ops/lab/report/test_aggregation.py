@@ -53,17 +53,21 @@ def test_each_program_has_satisfied_and_unsatisfied_counts(tmp_path: Path) -> No
         for program in programs
     }
     assert counts == {
-        ("Facultad 1", "Álgebra"): [(10, 0)], ("Facultad 1", "Física"): [(8, 2)],
-        ("Facultad 2", "Álgebra"): [(10, 0)], ("Facultad 2", "Física"): [(8, 2)],
-    }  # fmt: skip
+        ("Facultad 1", "Álgebra"): [(10, 0)],
+        ("Facultad 1", "Física"): [(8, 2)],
+        ("Facultad 2", "Álgebra"): [(10, 0)],
+        ("Facultad 2", "Física"): [(8, 2)],
+    }
 
 
 def test_only_measured_request_phases_are_reported(tmp_path: Path) -> None:
     legs = [(leg["pattern"], leg["measured_by"], leg["leg"], leg["measured"]) for leg in a_report(tmp_path)["legs"]]
     assert legs == [
-        ("async", "server", "sol_res", 20), ("async", "program", "program", 20),
-        ("lbb", "server", "sol_res", 20), ("lbb", "program", "program", 20),
-    ]  # fmt: skip
+        ("async", "server", "sol_res", 20),
+        ("async", "program", "program", 20),
+        ("lbb", "server", "sol_res", 20),
+        ("lbb", "program", "program", 20),
+    ]
 
 
 def test_failover_and_stress_steps_count_their_own_requests(tmp_path: Path) -> None:

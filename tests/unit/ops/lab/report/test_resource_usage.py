@@ -45,8 +45,13 @@ def test_samples_are_thinned_instead_of_growing(monkeypatch: pytest.MonkeyPatch)
 
 def sampled(process: str, at_ms: list[int], value: float) -> dict[str, object]:
     """Return the report entry of a process with constant usage."""
-    return {"process": process, "samples": len(at_ms), "began_us": 0, "at_ms": at_ms,
-            "cpu_percent": [value] * len(at_ms)}  # fmt: skip
+    return {
+        "process": process,
+        "samples": len(at_ms),
+        "began_us": 0,
+        "at_ms": at_ms,
+        "cpu_percent": [value] * len(at_ms),
+    }
 
 
 def test_server_is_grouped_with_its_workers_and_faculties_with_each_other(tmp_path: Path) -> None:

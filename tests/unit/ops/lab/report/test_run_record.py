@@ -39,8 +39,9 @@ def test_run_refuses_to_overwrite_an_existing_run(tmp_path: Path, name: str) -> 
     (tmp_path / name).write_text("important")
     refused = aulario("report", "--run", tmp_path)
     assert (refused.returncode, refused.stderr) == (
-        1, f"Error: {tmp_path} already contains a run: choose another directory\n"
-    )  # fmt: skip
+        1,
+        f"Error: {tmp_path} already contains a run: choose another directory\n",
+    )
     assert (tmp_path / name).read_text() == "important"
 
 

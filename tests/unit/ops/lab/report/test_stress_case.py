@@ -40,9 +40,11 @@ def test_cp9_is_met_only_without_undocumented_losses_or_dead_processes(
 
 @pytest.mark.parametrize(
     ("language", "expected"),
-    [("en", "797 of 800 answered, 2 recorded as refused or unanswered, 1 unaccounted for"),
-     ("es", "797 de 800 respondidas, 2 registradas como rechazadas o sin respuesta, 1 sin registrar")],
-)  # fmt: skip
+    [
+        ("en", "797 of 800 answered, 2 recorded as refused or unanswered, 1 unaccounted for"),
+        ("es", "797 de 800 respondidas, 2 registradas como rechazadas o sin respuesta, 1 sin registrar"),
+    ],
+)
 def test_report_states_the_number_of_lost_requests(language: str, expected: str) -> None:
     case = stress_case(["DENIED"] * 397 + ["UNKNOWN", "UNAVAILABLE"])
     assert expected in str(tables.build_acceptance_table({"cases": [asdict(case)]}, load_report_translations(language)))

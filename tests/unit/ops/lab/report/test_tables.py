@@ -24,10 +24,15 @@ def test_summary_table_starts_with_five_measures_and_has_a_column_per_load(tmp_p
 def test_summary_table_shows_the_expected_figures(tmp_path: Path) -> None:
     rows = [row[1:] for row in tables.build_latency_table(a_report(tmp_path), load_report_translations("en")).rows]
     assert rows == [
-        ["7.25", "12.25"], ["0.00 … 14.50", "5.00 … 19.50"], ["14.50", "24.50"],
-        ["8 to 10 (18 in all)"] * 2, ["0 to 2 (2 in all)"] * 2,
-        ["0.00 … 29.00", "10.00 … 39.00"], ["18 / 2 / 0 / 0 / 0"] * 2, ["20.0"] * 2,
-    ]  # fmt: skip
+        ["7.25", "12.25"],
+        ["0.00 … 14.50", "5.00 … 19.50"],
+        ["14.50", "24.50"],
+        ["8 to 10 (18 in all)"] * 2,
+        ["0 to 2 (2 in all)"] * 2,
+        ["0.00 … 29.00", "10.00 … 39.00"],
+        ["18 / 2 / 0 / 0 / 0"] * 2,
+        ["20.0"] * 2,
+    ]
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
@@ -38,8 +43,10 @@ def test_summary_table_labels_every_outcome_that_it_counts(language: str) -> Non
 def test_case_verdict_is_met_not_met_or_not_measured(tmp_path: Path) -> None:
     rows = tables.build_acceptance_table(a_report(tmp_path), load_report_translations("en")).rows
     assert [(row[0], row[3]) for row in rows] == [
-        ("CP3", "met"), ("CP6", "not met"), ("CP11", "not measured in this run"),
-    ]  # fmt: skip
+        ("CP3", "met"),
+        ("CP6", "not met"),
+        ("CP11", "not measured in this run"),
+    ]
     assert rows[1][2].endswith("logs equal: no.")
 
 

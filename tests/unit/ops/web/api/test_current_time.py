@@ -55,14 +55,17 @@ def test_door_sign_updates_as_time_passes_and_bookings_are_added(campus, call_at
     assert sign("2026-08-24 07:59") == sign("2026-12-21 09:00") == [None, None]
 
 
-@pytest.mark.parametrize(("moment", "minutes", "is_free"), [
-    ("2026-10-26 07:00", 60, True),
-    ("2026-10-26 07:00", 61, False),
-    ("2026-10-26 09:59", 1, False),
-    ("2026-10-26 10:00", 600, True),
-    ("2026-10-25 23:00", 600, False),
-    ("2026-09-07 08:00", 60, True),
-    ("2026-12-21 08:00", 60, True),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("moment", "minutes", "is_free"),
+    [
+        ("2026-10-26 07:00", 60, True),
+        ("2026-10-26 07:00", 61, False),
+        ("2026-10-26 09:59", 1, False),
+        ("2026-10-26 10:00", 600, True),
+        ("2026-10-25 23:00", 600, False),
+        ("2026-09-07 08:00", 60, True),
+        ("2026-12-21 08:00", 60, True),
+    ],
+)
 def test_free_for_filter_is_measured_from_the_current_time(call_at, moment, minutes, is_free):
     assert bool(call_at(moment, list_rooms, RoomQuery(term=TERM, free_for=minutes)).rooms) == is_free

@@ -17,15 +17,18 @@ async def put_rows(body: Rows) -> Rows:
     return body
 
 
-@pytest.mark.parametrize(("content", "field"), [
-    (b'{"rows": [{"seats": 1}, {"seats": "many"}]}', "rows[1].seats"),
-    (b'{"rows": [{"seats": 1, "sits": 2}]}', "rows[0].sits"),
-    (b'{"rows": [{}]}', "rows[0].seats"),
-    (b"{}", "rows"),
-    (b"[]", "body"),
-    (b'{"rows": [', "body"),
-    (b"", "body"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("content", "field"),
+    [
+        (b'{"rows": [{"seats": 1}, {"seats": "many"}]}', "rows[1].seats"),
+        (b'{"rows": [{"seats": 1, "sits": 2}]}', "rows[0].sits"),
+        (b'{"rows": [{}]}', "rows[0].seats"),
+        (b"{}", "rows"),
+        (b"[]", "body"),
+        (b'{"rows": [', "body"),
+        (b"", "body"),
+    ],
+)
 def test_an_invalid_body_names_its_field(content, field):
     with pytest.raises(ApiError) as refused:
         parse_body(Endpoint("PUT", "/rows", put_rows), content)

@@ -80,14 +80,23 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
 def scope_of(path: str, user: str | None, cookies: str, **extra: Any) -> dict[str, Any]:
     """Return the ASGI scope of a request from the university's proxy."""
     headers = {
-        "host": "rooms.example.edu", "origin": "http://rooms.example.edu", "cookie": cookies,
-        "content-type": "application/x-www-form-urlencoded", **({} if user is None else {"x-remote-user": user}),
-    }  # fmt: skip
+        "host": "rooms.example.edu",
+        "origin": "http://rooms.example.edu",
+        "cookie": cookies,
+        "content-type": "application/x-www-form-urlencoded",
+        **({} if user is None else {"x-remote-user": user}),
+    }
     return {
-        "path": unquote(path), "raw_path": path.encode(), "query_string": b"", "root_path": "",
-        "server": ("web.sock", None), "client": None, "http_version": "1.1",
-        "headers": [(name.encode(), value.encode()) for name, value in headers.items()], **extra,
-    }  # fmt: skip
+        "path": unquote(path),
+        "raw_path": path.encode(),
+        "query_string": b"",
+        "root_path": "",
+        "server": ("web.sock", None),
+        "client": None,
+        "http_version": "1.1",
+        "headers": [(name.encode(), value.encode()) for name, value in headers.items()],
+        **extra,
+    }
 
 
 def ask(site: Site, path: str, user: str | None = None, cookies: str = "", **form: str) -> Answer:

@@ -48,31 +48,36 @@ def move(transaction_id, room, to):
 REFUSALS = [
     (
         request("t1", 1, 0, fit=Requirements(needs=("horno",))),
-        "UNKNOWN_LABEL", {"label": "horno", "labels": ["piano", "proyector"], "more": 0},
+        "UNKNOWN_LABEL",
+        {"label": "horno", "labels": ["piano", "proyector"], "more": 0},
         "Ninguna aula tiene horno; hay: piano, proyector.",
     ),
     (
         request("t1", 1, 0, fit=Requirements(seats=90)),
-        "TOO_FEW_SEATS", {"seats": 90, "largest": 60},
+        "TOO_FEW_SEATS",
+        {"seats": 90, "largest": 60},
         "Ninguna tiene 90 puestos; la más grande tiene 60.",
     ),
     (move("hourly", "A2", "A1"), "ROOM_TAKEN", {"room": "A1", "program": "Medicina"}, "A1 está ocupada por Medicina."),
     (
         move("weekly", "A1", None),
-        "NO_OTHER_ROOM", {"program": "Medicina", "room": "A1", "hours": [], "weeks": []},
+        "NO_OTHER_ROOM",
+        {"program": "Medicina", "room": "A1", "hours": [], "weeks": []},
         "No queda otra aula adecuada para Medicina en lugar de A1.",
     ),
     (
         move("hourly", "A2", None),
-        "NO_OTHER_ROOM", {"program": "Física", "room": "A2", "hours": ["MO 08:00-09:50"], "weeks": ["1-7"]},
+        "NO_OTHER_ROOM",
+        {"program": "Física", "room": "A2", "hours": ["MO 08:00-09:50"], "weeks": ["1-7"]},
         "No queda otra aula adecuada para Física en lugar de A2: Lu 8:00–9:50 (semanas 1–7).",
     ),
     (
         OpenTerm("o1", TERM, ROOMS[1:], ANA),
-        "ROOM_MUST_STAY", {"room": "A1", "program": "Medicina"},
+        "ROOM_MUST_STAY",
+        {"room": "A1", "program": "Medicina"},
         "A1 está ocupada por Medicina y debe seguir igual en el archivo.",
     ),
-]  # fmt: skip
+]
 each_refusal = pytest.mark.parametrize(
     ("command", "code", "values", "spanish"), REFUSALS, ids=[code for _, code, _, _ in REFUSALS]
 )
@@ -136,8 +141,10 @@ def refused_dates():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     campus.book("Exam", "MO 09:00-11:00", weeks=["2"])
-    return [reply(campus, SetTermDates("d", TERM, ANA, **fields))
-            for fields in ({"first": "2026-08-24"}, {"drops": ("2026-09-07",)})]  # fmt: skip
+    return [
+        reply(campus, SetTermDates("d", TERM, ANA, **fields))
+        for fields in ({"first": "2026-08-24"}, {"drops": ("2026-09-07",)})
+    ]
 
 
 def test_refused_term_dates_are_translated():

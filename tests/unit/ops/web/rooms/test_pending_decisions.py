@@ -15,10 +15,16 @@ from projections.rooms.queries.overview import overview_of
 from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, TWO_WEEKS, Campus, october
 
 
-@pytest.mark.parametrize(("who", "actions"), [
-    ("operator:ana", ["find", "move", "reopen"]), ("faculty:1", ["find", "move", "show"]),
-    ("auditor:eva", ["show"] * 3), ("program:1/*", ["show"] * 3), ("faculty:2", ["show"]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("who", "actions"),
+    [
+        ("operator:ana", ["find", "move", "reopen"]),
+        ("faculty:1", ["find", "move", "show"]),
+        ("auditor:eva", ["show"] * 3),
+        ("program:1/*", ["show"] * 3),
+        ("faculty:2", ["show"]),
+    ],
+)
 def test_each_role_sees_its_own_sections_and_actions(who, actions):
     campus = Campus(30, 70)
     campus.book("Algebra", *MO_WE)
@@ -37,9 +43,10 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
     assert [row.action for row in rows] == actions
     if who == "operator:ana":
         assert [row.detail for row in rows] == [
-            "October 14 to 21", "62 students, 30 seats in A-1. A-2 (70 seats) is free at those times.",
+            "October 14 to 21",
+            "62 students, 30 seats in A-1. A-2 (70 seats) is free at those times.",
             "October 13 to 15: painting",
-        ]  # fmt: skip
+        ]
         assert rows[1].url.endswith("/cambiar?inscritos=62")
         assert rows[2].url.endswith("accion=reabrir&aula=A-2&desde=2026-10-13&hasta=2026-10-15")
 

@@ -119,8 +119,13 @@ def test_free_slots_offer_an_hour_and_never_overlap_a_meeting(campus, site):
     url = f"/aulas?fecha={MONDAY}&puestos=12"
     assert offered_times(site, url, "A1") == ["10:00-10:55", "13:30-14:15", "17:00-18:00"]
     assert queries(lines(site, url)["A2"], "/pedir/aula")[0] == {
-        "periodo": TERM, "aula": "A2", "fecha": MONDAY, "desde": "08:00", "hasta": "09:00", "personas": "12",
-    }  # fmt: skip
+        "periodo": TERM,
+        "aula": "A2",
+        "fecha": MONDAY,
+        "desde": "08:00",
+        "hasta": "09:00",
+        "personas": "12",
+    }
     number = str(site.follower.history.decided[0])
     assert queries(site.get(url), "/reunion")[0] == {
         "solicitud": number,
@@ -181,18 +186,31 @@ def test_filters_select_rooms_by_text_building_seats_and_features(monkeypatch, t
     site = site_with_rooms(rooms, monkeypatch, tmp_path)
     site.campus.book("álgebra", seats=15, details=DETAILS)
     for query, expected in {
-        "q=ALGEBRA": ["N1"], "q=rings": ["N1"], "q=noether": ["N1"], "q=lab": ["S1"], "q=n2": ["N2"], "q=none": [],
-        "edificio=North": ["N1", "N2"], "puestos=50": ["N2", "S1"], "necesita=projector": ["N1", "N2"],
-        "necesita=projector&necesita=piano": ["N2"], "edificio=North&puestos=30&desde=8": ["N2"],
-    }.items():  # fmt: skip
+        "q=ALGEBRA": ["N1"],
+        "q=rings": ["N1"],
+        "q=noether": ["N1"],
+        "q=lab": ["S1"],
+        "q=n2": ["N2"],
+        "q=none": [],
+        "edificio=North": ["N1", "N2"],
+        "puestos=50": ["N2", "S1"],
+        "necesita=projector": ["N1", "N2"],
+        "necesita=projector&necesita=piano": ["N2"],
+        "edificio=North&puestos=30&desde=8": ["N2"],
+    }.items():
         assert list(lines(site, f"/aulas?fecha={MONDAY}&{query}")) == expected, query
     assert "fecha=2027-03-16&amp;necesita=piano" in site.get(f"/aulas?fecha={MONDAY}&necesita=piano")
 
 
-@pytest.mark.parametrize(("query", "message"), [
-    ("desde=25:00", "“25:00” is not a time"), ("desde=14:00&hasta=13:00", "must be later than the start"),
-    ("hasta=13:00", "Enter the time from which"), ("puestos=many", "whole number"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("query", "message"),
+    [
+        ("desde=25:00", "“25:00” is not a time"),
+        ("desde=14:00&hasta=13:00", "must be later than the start"),
+        ("hasta=13:00", "Enter the time from which"),
+        ("puestos=many", "whole number"),
+    ],
+)
 def test_invalid_filter_is_reported(site, query, message):
     assert message in site.text(f"/aulas?fecha={MONDAY}&{query}")
 
@@ -237,8 +255,9 @@ def week(site, day, subject="aula=A1"):
 def test_closure_shows_only_on_its_dates_and_the_class_says_where_it_went(campus, site):
     campus.correct(closes=("A1",), changes=(PlacementChange(1, "algebra", "A1", "A2"),), **on(MONDAY))
     assert week(site, "2027-03-17") == [
-        "Monday 15 closed: Closed, all day, test", "Monday 15 changed: Sistemas algebra, 8:00–10:00, Moved to A2",
-    ]  # fmt: skip
+        "Monday 15 closed: Closed, all day, test",
+        "Monday 15 changed: Sistemas algebra, 8:00–10:00, Moved to A2",
+    ]
     assert week(site, MONDAY, "programa=Sistemas") == [
         "Monday 15 weekly: Sistemas algebra, 8:00–10:00, A2 instead of A1"
     ]
@@ -311,5 +330,9 @@ def test_released_urls_of_a_building_and_of_free_rooms_lead_to_the_grid(site):
 def test_free_room_on_the_map_and_in_the_table_can_be_booked_for_the_searched_date(site):
     for url in ("/aulas?aula=A2&cuando=Mar 15 8-9", "/aulas/tabla?cuando=Mar 15 8-9"):
         assert queries(site.get(url), "/pedir/aula")[0] == {
-            "periodo": TERM, "aula": "A2", "fecha": MONDAY, "desde": "08:00", "hasta": "09:00",
-        }  # fmt: skip
+            "periodo": TERM,
+            "aula": "A2",
+            "fecha": MONDAY,
+            "desde": "08:00",
+            "hasta": "09:00",
+        }
