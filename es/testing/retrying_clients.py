@@ -24,7 +24,10 @@ class RetryingClient:
 
 
 class RetryingClients:
-    """Base class for workloads (`es.testing.cluster.Workload`) with retrying clients. Subclasses supply the commands."""
+    """Base class for workloads (`es.testing.cluster.Workload`) with retrying clients.
+
+    Subclasses supply the commands.
+    """
 
     application: str
 

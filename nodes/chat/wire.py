@@ -78,7 +78,10 @@ class Logout(NamedTuple):
 
 
 class Publish(NamedTuple):
-    """Deliver a message (OP2) or an advertiser's advert (OP6) to a group. `number` is the number of the group's lock."""
+    """Deliver a message (OP2) or an advertiser's advert (OP6) to a group.
+
+    `number` is the number of the group's lock.
+    """
 
     group: str
     number: int

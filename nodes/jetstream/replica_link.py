@@ -151,7 +151,10 @@ class JetStreamLink:
         try:
             await asyncio.gather(*failed_tasks)
         except RemoteProtocolError as error:
-            reason = f"the stream {self._jetstream_config.stream!r} contains a message that is not a batch of events: {error}"
+            reason = (
+                f"the stream {self._jetstream_config.stream!r} contains a message that is not a batch of "
+                f"events: {error}"
+            )
             raise ConfigError("engine.stream", reason) from None
 
     async def _connect(self) -> None:

@@ -242,8 +242,8 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     This is needed if it is missing, damaged or older than theirs (replication rule R10).
 
     An existing register is moved aside, or left unchanged if it is the newest one available. Every server that may have
-    changed the newest register must be stopped, and either its unmodified data directory or its output of `export_registers`
-    must be on this machine.
+    changed the newest register must be stopped, and either its unmodified data directory or its output of
+    `export_registers` must be on this machine.
 
     Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer or OSError.
     """

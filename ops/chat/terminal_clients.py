@@ -190,7 +190,8 @@ def print_chat_event(event: ChatEvent) -> None:
         author = f"{fields['author']} (advert)" if kind == "ADVERT" else fields["author"]
         first, *other_lines = map(printable_text, fields["text"].split("\n"))
         click.echo(
-            f"{time_text} #{format_message_number(fields['number'])} {printable_text(fields['group'])} · {author}: {first}"
+            f"{time_text} #{format_message_number(fields['number'])} {printable_text(fields['group'])} · "
+            f"{author}: {first}"
         )
         for line in other_lines:
             click.echo(f"      {line}")

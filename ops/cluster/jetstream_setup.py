@@ -98,7 +98,8 @@ def fill(directory: Path) -> None:
             )
     present, added_count = fill_stream(config, config.engine)
     click.echo(
-        f"stream {config.engine.stream}: {format_count(present, 'batch', 'batches')} already present, {added_count} added"
+        f"stream {config.engine.stream}: {format_count(present, 'batch', 'batches')} already present, "
+        f"{added_count} added"
     )
 
 

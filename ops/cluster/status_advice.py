@@ -90,7 +90,10 @@ def single_copy_warnings(cluster_status: Mapping[str, Any], cluster_option: str)
         if server is primary:
             continue
         if server["alive"]:
-            yield f"  {process_label(server)} is running but not in sync; if it does not catch up, check its log and network"
+            yield (
+                f"  {process_label(server)} is running but not in sync; if it does not catch up, "
+                "check its log and network"
+            )
         elif server["pid"] is not None:
             yield f"  {process_label(server)} is not responding; resume or restart process {server['pid']}"
         else:

@@ -75,7 +75,10 @@ def connection_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any]
     if len(machines) == 1:
         for interface in cluster_status["web_interfaces"]:
             if interface["expected"] and not interface["alive"]:
-                yield f"{process_label(interface)} is down, so pages and the API are unavailable: aulario web {cluster_option}"
+                yield (
+                    f"{process_label(interface)} is down, so pages and the API are unavailable: "
+                    f"aulario web {cluster_option}"
+                )
         return  # the table shows which other processes are down
     machine_of = _machines_by_process(config)
     connected = connected_processes(cluster_status)

@@ -142,7 +142,7 @@ class Supervisor:
         self.start({name: arguments})
 
     def is_process_running(self, name: str) -> bool:
-        """Return whether a process is running right now, even if its exit has not been reported by `poll_exited` yet."""
+        """Return whether a process is running right now, even before `poll_exited` has reported its exit."""
         return self._children[name].process.poll() is None
 
     def have_all_exited(self, *, restarts: bool) -> bool:

@@ -197,7 +197,10 @@ class _Copies:
         elif len(previous_in_sync) == 1:
             text = f"second copy is back: {_format_server_names(current_in_sync)} store new events"
         elif lost_names := previous_in_sync - current_in_sync:
-            text = f"copy on {_format_server_names(lost_names)} lost: {_format_server_names(current_in_sync)} store new events"
+            text = (
+                f"copy on {_format_server_names(lost_names)} lost: "
+                f"{_format_server_names(current_in_sync)} store new events"
+            )
         else:
             text = (
                 f"copy on {_format_server_names(current_in_sync - previous_in_sync)} is back: "

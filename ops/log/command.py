@@ -168,7 +168,10 @@ log.add_command(checkpoint)
 
 @contextmanager
 def _choose_log_and_warn(cluster: ClusterOptions) -> Iterator[LogSource]:
-    """Choose the log as `select_log_source` does. Warn if the user asked for the cluster's log and it may be incomplete."""
+    """Choose the log as `select_log_source` does.
+
+    Warn if the user asked for the cluster's log and it may be incomplete.
+    """
     with select_log_source(cluster) as source:
         if cluster.data_dir is None and source.note:
             echo(f"from the log in {source.data_dir}; {source.note}", err=True)

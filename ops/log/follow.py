@@ -61,8 +61,8 @@ class LogTailer:
         self._clock = clock
         self._last_read_head = after
         self._missing_since_s: float | None = None
-        # Record the inode before opening the file, so that the next call of `read_new_batches` detects a replacement in between.
-        # An inode is not reused while its file is open.
+        # Record the inode before opening the file, so that the next call of `read_new_batches` detects a replacement in
+        # between. An inode is not reused while its file is open.
         self._file_id, _ = _log_file_id_and_mtime(data_dir)
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
         self.known_committed: CommittedEvent | None = None

@@ -165,7 +165,8 @@ def query_longest_log(
     meeting_day: TimePoint | None = None,
     show: Callable[[_Projection], None] | None = None,
 ) -> _Result:
-    """Replay the log chosen by `select_log_source` into an empty read model (projection), and return `read(projection)`.
+    """Replay the log chosen by `select_log_source` into an empty read model (projection), and return
+    `read(projection)`.
 
     With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the last event
     read on stderr, and warn if the log ends before `at`, or before the end of a `meeting_day` that has begun.

@@ -185,7 +185,10 @@ def _check_lost_checkpoint_file(
     ):
         return [], []
     newest = own_checkpoints[-1]
-    signed_text = f"though it had signed up to seq {newest.checkpoint.seq} ({_describe_checkpoint_locations(genuine_checkpoints, newest)})"
+    signed_text = (
+        f"though it had signed up to seq {newest.checkpoint.seq} "
+        f"({_describe_checkpoint_locations(genuine_checkpoints, newest)})"
+    )
     if evidence.history is None:
         return [f"the server's own checkpoints are missing, {signed_text}"], []
     return [], [f"the server's own checkpoint file is empty, {signed_text}"]

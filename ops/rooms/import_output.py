@@ -195,7 +195,8 @@ def print_import_suggestions(parsed_file: RequestImport, *, offers_rooms: bool) 
     translate = get_translations(LANGUAGE)
     if offers_rooms and parsed_file.named_room_count:
         echo(
-            f"The file names a room for {format_count(parsed_file.named_room_count, 'section')}; --keep-rooms keeps those rooms."
+            f"The file names a room for {format_count(parsed_file.named_room_count, 'section')}; "
+            "--keep-rooms keeps those rooms."
         )
     if groups := parsed_file.combinable:
         sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)

@@ -350,7 +350,8 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
             echo(note, err=True)
     if unanswered_count := len(submission.unresolved_requests):
         click.echo(
-            f"{format_count(unanswered_count, 'request')} without an answer: run the same command again; no row is booked "
+            f"{format_count(unanswered_count, 'request')} without an answer: run the same command again; "
+            "no row is booked "
             "twice",
             err=True,
         )

@@ -304,7 +304,8 @@ def test_concurrent_truncation_is_not_reported_as_damage(tmp_path: Path) -> None
     path = store_log(tmp_path / "log", SMALL_BATCHES)
     truncating_script = "\n".join(
         (
-            "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
+            "import sys; from pathlib import Path; from es.log.base import LogWrite; "
+            "from es.log.lmdb_log import LmdbLog",
             "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
             "input(); log.write(LogWrite(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
         )

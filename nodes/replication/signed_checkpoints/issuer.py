@@ -161,7 +161,8 @@ class CheckpointIssuer:
 
     def _contradiction_message(self, problem: str, location: str) -> str:
         return (
-            f"the log in {self._data_directory} contradicts this server's checkpoints: {problem} (a checkpoint {location}); "
+            f"the log in {self._data_directory} contradicts this server's checkpoints: "
+            f"{problem} (a checkpoint {location}); "
             f"{rollback_recovery_advice(self._name, self._data_directory)}"
         )
 

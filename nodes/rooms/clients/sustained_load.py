@@ -95,7 +95,8 @@ class _TermNames:
 class RequestPacer:
     """Decide when clients may start their next transactions.
 
-    `skip_pauses` and `next_start_us` run in different threads. No lock is needed, because each field has a single writer.
+    `skip_pauses` and `next_start_us` run in different threads. No lock is needed, because each field has a single
+    writer.
     """
 
     def __init__(self, journal: ResultJournal, rest_us: int) -> None:

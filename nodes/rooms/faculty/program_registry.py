@@ -100,7 +100,7 @@ class ProgramRegistry:
     def take_unsaved_text(self) -> str | None:
         """Return the text to save, or None if nothing was registered since the last call.
 
-        The text is the lines to append if `appends` was true, and otherwise the whole file.
+        The text is the lines to append if `can_append` was true, and otherwise the whole file.
         """
         appends, new_names, self._unsaved_names = self.can_append, self._unsaved_names, []
         if not new_names:

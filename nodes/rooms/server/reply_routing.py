@@ -35,8 +35,8 @@ class WorkerPool(Protocol):
 class ClientExchange(Generic[S]):
     """One client payload, its reply destination and the replies collected so far.
 
-    A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After `set_messages`,
-    `messages` iterates over the messages that have not been processed yet.
+    A REQ peer receives all replies in a single payload. A large `payload` is held without copying. After
+    `set_messages`, `messages` iterates over the messages that have not been processed yet.
     """
 
     __slots__ = (

@@ -1,7 +1,7 @@
 """Create, find, redeem and revoke grants, with or without a primary.
 
-A change is sent to the primary and also written to a file, so that it applies on this machine at once. `forward_to_primary` sends
-what the primary did not confirm, and deletes each file once the local log has its contents.
+A change is sent to the primary and also written to a file, so that it applies on this machine at once.
+`forward_to_primary` sends what the primary did not confirm, and deletes each file once the local log has its contents.
 """
 
 from __future__ import annotations
@@ -151,7 +151,9 @@ class GrantStore:
         return secret if is_first else None
 
     def queue_cookie_for_logging(self, link: Grant, cookie: str) -> None:
-        """Have `forward_to_primary` log the hash of a cookie that only this machine can verify, once the cluster is activated."""
+        """Have `forward_to_primary` log the hash of a cookie that only this machine can verify, once the cluster is
+        activated.
+        """
         if not link.session_hash:
             self._unlogged_cookies[link.hash] = hash_secret(cookie)
 

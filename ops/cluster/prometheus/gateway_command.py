@@ -17,7 +17,8 @@ from ops.terminal.options import directory_option, parent_option
 def exposed_metrics_warning(config: ClusterConfig, address: IpAddress | None) -> str:
     """Return the warning for a gateway that other machines may reach."""
     return (
-        f"warning: metrics are served on {format_host_and_port(address, prometheus_port(config))} without encryption or "
+        f"warning: metrics are served on {format_host_and_port(address, prometheus_port(config))} without "
+        "encryption or "
         "a password; keep that port on a private network"
     )
 

@@ -131,7 +131,8 @@ def _show_failure(failure: ScheduleFailure | None, shrink_result: ShrinkResult |
         original_run = shrink_result.before
         assert original_run.failure is not None
         click.echo(
-            f"replay the original failure ({len(original_run.struck)} faults): {original_run.failure.replay_command(mutant)}"
+            f"replay the original failure ({len(original_run.struck)} faults): "
+            f"{original_run.failure.replay_command(mutant)}"
         )
         click.echo(f"shrunk to {len(shrink_result.after.struck)} faults in {shrink_result.runs} runs:")
         click.echo("\n".join(shrink_result.after.trace))

@@ -109,7 +109,10 @@ def read_import_file(path: Path, read: Callable[..., _Read], *, ask: bool = Fals
         parsed_file = read(data)
         if ask and parsed_file.similar_sheets and sys.stdin.isatty():
             sheets = printable_text(", ".join(parsed_file.similar_sheets))
-            question = f"Other sheets have the same columns as {printable_text(parsed_file.sheets[0])}: {sheets}. Read them too?"
+            question = (
+                f"Other sheets have the same columns as {printable_text(parsed_file.sheets[0])}: {sheets}. "
+                "Read them too?"
+            )
             if click.confirm(question, err=True):
                 parsed_file = read(data, sheets=(ALL_SHEETS,))
     except InvalidImportFile as error:

@@ -94,7 +94,10 @@ class FacultiesToAdd:
             raise CommandExit("no faculty was added, and nothing was sent", REFUSED)
         if self._is_requested or not (offer.can_add and self._may_prompt):
             return self._is_requested
-        question = f"The cluster lacks {_format_faculty_count(offer)}: {printable_text(', '.join(offer.names))}. Add to the cluster?"
+        question = (
+            f"The cluster lacks {_format_faculty_count(offer)}: {printable_text(', '.join(offer.names))}. "
+            "Add to the cluster?"
+        )
         return click.confirm(question, err=True)
 
     def _offer_lines(self) -> Iterator[str]:

@@ -69,7 +69,7 @@ def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> st
 def timetable_row(
     history: RequestHistory, meeting: Meeting, translate: Translations, seq: int | None = None
 ) -> dict[str, Any]:
-    """Return a meeting of `week_of` as a table row.
+    """Return a meeting of `weekly_timetable` as a table row.
 
     The row has `also` if the section has further names, and `dates` if the term has dates and the meeting is not in its
     room every week.

@@ -689,7 +689,9 @@ class RoomsChecker:
     def _remember_for_receipt(
         self, batch: Batch, match_key: ReceiptMatchKey, names: Mapping[str, str] | None = None
     ) -> None:
-        """Remember the current event if a client's receipt refers to it, so that `check_observation` can compare the two."""
+        """Remember the current event if a client's receipt refers to it, so that `check_observation` can compare the
+        two.
+        """
         if self.seq in self._receipts:
             names = {} if names is None else names  # keep the same dict even if empty: a later catalog may add to it
             self._receipt_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), match_key, names)

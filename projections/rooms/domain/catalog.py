@@ -181,8 +181,8 @@ class CatalogInvalid(ValueError):
 class Catalog:
     """An immutable list of rooms with precomputed bitmasks for fast searches.
 
-    Create one with `listed`, `of`, `with_room_list` or `from_rows`. A position is a room's index in the catalog. A joined
-    room combines several single rooms.
+    Create one with `in_given_order`, `of`, `with_room_list` or `from_rows`. A position is a room's index in the
+    catalog. A joined room combines several single rooms.
 
     - `rooms`, `ids`: indexed by position, including joined and missing rooms
     - `missing`: positions of rooms that were removed from the term; they are never allocated

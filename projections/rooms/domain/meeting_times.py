@@ -35,8 +35,8 @@ Span: TypeAlias = tuple[int, int, Weeks]
 
 ALL_WEEKS: Final[Weeks] = (1 << WEEKS_MAX) - 1
 
-# The last number of `hours_from_spans` times holds, from the lowest bit: the union of all weeks, whether the meetings skip
-# breaks, and the weeks of each meeting.
+# The last number of `hours_from_spans` times holds, from the lowest bit: the union of all weeks, whether the meetings
+# skip breaks, and the weeks of each meeting.
 _SKIPS_BREAKS: Final = 1 << WEEKS_MAX
 _FIRST_MEETING_BIT: Final = WEEKS_MAX + 1
 

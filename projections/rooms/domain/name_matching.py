@@ -123,7 +123,10 @@ def find_renamed_rooms(before: Catalog, listed: Catalog, said: Iterable[tuple[st
 def guess_renamed_rooms(
     before: Catalog, listed: Catalog, known: Mapping[str, str], rooms: Iterable[str]
 ) -> dict[str, str]:
-    """Guess the new ids of `rooms` that the new room list lacks. `known` holds the certain renames (`find_renamed_rooms`)."""
+    """Guess the new ids of `rooms` that the new room list lacks.
+
+    `known` holds the certain renames (`find_renamed_rooms`).
+    """
     removed_rooms, added_rooms = _removed_and_added(before, listed)
     buildings = {room.building for room in listed.current_rooms}
     unmatched_rooms = {name: room for name, room in added_rooms.items() if name not in known.values()}

@@ -70,8 +70,8 @@ class EventExporter:
     def rows(self, batch: Batch, encode: Callable[[Any], str]) -> Iterator[Row]:
         """Yield the events of the next batch as tuples, with each body encoded as JSON by `encode`.
 
-        This is faster than encoding the output of `export_batch`, because frequent events are formatted without building a
-        dict. Raises UnknownEvent.
+        This is faster than encoding the output of `export_batch`, because frequent events are formatted without
+        building a dict. Raises UnknownEvent.
         """
         self._advance_seq(batch)
         digest = batch.hash.hex()

@@ -180,8 +180,8 @@ class TermRoomHistory:
     """
 
     __slots__ = (
-        "_calendars", "_catalogs", "_closed_mask_history", "closed_seq", "closure_changes", "former", "given", "moved", "name",
-        "opened_seq", "shared",
+        "_calendars", "_catalogs", "_closed_mask_history", "closed_seq", "closure_changes", "former", "given", "moved",
+        "name", "opened_seq", "shared",
     )  # fmt: skip
 
     def __init__(self, name: str, catalog: Catalog, opened_seq: int) -> None:

@@ -141,7 +141,10 @@ class RequestHistory:
         self.dated_releases: dict[int, events.Released] = {}
         """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
         self.reinstatements: dict[int, list[Reinstatement]] = {}
-        """The releases that were reversed, by row. Because of them, use `ending_seq_at` to ask about an earlier event."""
+        """The releases that were reversed, by row.
+
+        Because of them, use `ending_seq_at` to ask about an earlier event.
+        """
         self.unsatisfiable: set[int] = set()
         """The rows of the denied requests that no room of their term could satisfy."""
         self.dismissed: dict[int, int] = {}

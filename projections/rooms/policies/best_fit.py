@@ -1,7 +1,7 @@
 """The policy for requests with requirements such as capacity, features or meeting times (`requirements.Requirements`).
 
-Labels are compared in normalized form (`name_matching.normalize_name`). A room's building and its id also count as labels.
-Sets of rooms are bitmasks with one bit per catalog position.
+Labels are compared in normalized form (`name_matching.normalize_name`). A room's building and its id also count as
+labels. Sets of rooms are bitmasks with one bit per catalog position.
 """
 
 from __future__ import annotations

@@ -277,7 +277,10 @@ class AllocationHistory:
         return sorted(changes, key=attrgetter("changed_seq"))
 
     def rooms_in_use(self, term: str) -> tuple[int, int]:
-        """Count a term's classrooms and labs that have an allocation. Unlike `term_summaries`, a shared room counts once."""
+        """Count a term's classrooms and labs that have an allocation.
+
+        Unlike `term_summaries`, a shared room counts once.
+        """
         catalog, selections = self._history.terms[term].catalog, self._allocated_rooms(term)
 
         def count_single_rooms(positions: set[int]) -> int:

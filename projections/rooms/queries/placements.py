@@ -170,7 +170,7 @@ class PlacementQuery:
                 section.fit.times,
             )
             complete_times = levels[grant - 1] if len(levels) >= grant else NEVER
-            # `section.when` has no calendar if the section has neither a room nor a meeting.
+            # `section.meeting_times` has no calendar if the section has neither a room nor a meeting.
             dated_times = DatedTimes(Times.of(hours) - complete_times, hours, self.calendar)
             if dated_times.times:
                 yield RoomShortage(section, dated_times, grant)

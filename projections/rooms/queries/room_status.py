@@ -42,8 +42,8 @@ _CACHED_MAX: Final = 8
 class RoomState(NamedTuple):
     """A room and its state.
 
-    `request` is the number of the occupying request (see `RequestQuery.lifecycle_of`); None for a free, shared or closed room.
-    `mobile` is true for a classroom that serves as a lab.
+    `request` is the number of the occupying request (see `RequestQuery.lifecycle_of`); None for a free, shared or
+    closed room. `mobile` is true for a classroom that serves as a lab.
     """
 
     room: Room

@@ -142,7 +142,10 @@ def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable
 
 
 def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> DatedTimes:
-    """Return the dates on which a meeting of `weekly_timetable` is in its room. They are whole if that is every week."""
+    """Return the dates on which a meeting of `weekly_timetable` is in its room.
+
+    They are whole if that is every week.
+    """
     parameters = _request_parameters(history, meeting, seq)
     calendar = history.terms[parameters.term].calendar_at(history.seq if seq is None else seq)
     if meeting.day is None:

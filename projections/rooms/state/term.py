@@ -100,8 +100,8 @@ class Term:
     in exactly one set (requirement A14).
 
     - `timetable`: the shared rooms
-    - `takers`: the length-prefixed `transaction_lookup_key` of each transaction with an allocation, in the order in which they got
-      their rooms; it includes allocations that have since been released
+    - `takers`: the length-prefixed `transaction_lookup_key` of each transaction with an allocation, in the order in
+      which they got their rooms; it includes allocations that have since been released
     - `long_ids`: the full request id for each of those keys that holds only a hash of a long id
     - `shared_classrooms`, `shared_labs`: single rooms allocated by the hour, counted once per allocation
     - `transactions`: the number of stored transactions

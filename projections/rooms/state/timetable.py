@@ -79,7 +79,9 @@ class Timetable:
         return self.rooms & ~occupied_rooms
 
     def free_during(self, times: Times) -> int:
-        """Return the rooms allocated by the hour that are free at `times`, a result of `term_calendar.times_within_term`."""
+        """Return the rooms allocated by the hour that are free at `times`, a result of
+        `term_calendar.times_within_term`.
+        """
         occupied_rooms = 0
         for start, end, weeks in times.spans:
             day = start // SLOTS_A_DAY

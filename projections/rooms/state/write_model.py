@@ -1,8 +1,8 @@
 """The write model: the current state of the rooms application, and how each event updates it.
 
 Each term tracks its occupied rooms. A transaction is stored as a hold until it is answered, and as a compact outcome
-afterwards. `record` cannot reject an event: an event that is inconsistent with the state fails an assertion and stops
-the process.
+afterwards. `apply_event` cannot reject an event: an event that is inconsistent with the state fails an assertion and
+stops the process.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ class CurrentAllocation(NamedTuple):
 
 
 class WriteModel:
-    """The state of the rooms application after all events so far. Only `record` modifies it.
+    """The state of the rooms application after all events so far. Only `apply_event` modifies it.
 
     `shares` tracks quota usage per faculty and program. It and `replaced_catalogs` are saved in snapshots, but left out
     of `to_plain`, whose output for an existing log must not change between releases.
@@ -209,7 +209,9 @@ class WriteModel:
                 yield decode_lookup_key(key, term.long_ids), outcomes.unpack(packed_bytes)
 
     def outcomes_without_rooms(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
-        """Yield the unreleased transactions that corrections have left without any room, which `confirmed_outcomes` omits."""
+        """Yield the unreleased transactions that corrections have left without any room, which `confirmed_outcomes`
+        omits.
+        """
         stored_commands = map(outcomes.unpack_admin_outcome, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
         vacating = {change[:2] for command in stored_commands for change in command.changes if change[3] is None}
         for transaction in sorted(vacating, key=lambda key: transaction_lookup_key(*key)):

@@ -269,7 +269,10 @@ def _parse_rows_as_table(
 
 
 def _keep_first_date_only(row: Section) -> Section:
-    """Return a row with only the first of its `dates`, which `_complete_request` replaces with all. Raises _InvalidField."""
+    """Return a row with only the first of its `dates`, which `_complete_request` replaces with all.
+
+    Raises _InvalidField.
+    """
     if row.hours or row.weeks or row.first or row.until or row.on:
         raise _InvalidField("dates", "cannot be combined with hours, weeks, from, until or on")
     day, hours = dated_span_text(_parse_dates(row.dates or ())[0]).split()

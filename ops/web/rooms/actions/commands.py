@@ -166,7 +166,8 @@ class CommandSender:
     async def send_admin_command(
         self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
     ) -> RegistrarAnswer | None:
-        """Send an administrative command to the servers as `principal`, and return the reply or None, like `send_room_request`.
+        """Send an administrative command to the servers as `principal`, and return the reply or None, like
+        `send_room_request`.
 
         After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
         """

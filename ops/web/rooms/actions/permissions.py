@@ -27,7 +27,10 @@ def principal_for_faculty(person: SignedInUser | None, faculty_id: int) -> Princ
 
 
 def principal_for_faculties(person: SignedInUser | None, faculty_ids: Set[int]) -> Principal | None:
-    """Like `principal_for_faculty`, for one command that changes requests of these faculties. A command has only one sender."""
+    """Like `principal_for_faculty`, for one command that changes requests of these faculties.
+
+    A command has only one sender.
+    """
     return principal_for_faculty(person, min(faculty_ids)) if len(faculty_ids) == 1 else operator_principal(person)
 
 

@@ -198,7 +198,8 @@ class Registrar:
 
     def rooms(self):
         return [
-            f"{' / '.join(section.names)} {section.fit.seats} {format_hours_compactly(section.fit.hours)[:5]} {placement.room}"
+            f"{' / '.join(section.names)} {section.fit.seats} {format_hours_compactly(section.fit.hours)[:5]} "
+            f"{placement.room}"
             for section in self.sections()
             for placement in section.placements
         ]
