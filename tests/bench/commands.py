@@ -15,10 +15,12 @@ from typing import Final
 
 import click
 
+from ops.lab.report.resource_usage import child_pids
 from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.checkouts import FACULTIES, THIS, Checkout, against_option, alternating
 from tests.bench.comparison.processor_time import tree_s
 from tests.bench.imports import write_list
+from tests.bench.open_pages import own_mb
 
 SECTIONS: Final = 1_500
 SETTLE_S: Final = 3
@@ -79,8 +81,8 @@ def up(against: Path | None, rounds: int) -> None:
 @against_option
 @click.option("--rounds", default=3, show_default=True)
 def idle(against: Path | None, rounds: int) -> None:
-    """Measure the processor time of all processes of an idle `aulario up`."""
-    used = defaultdict[str, list[float]](list)
+    """Measure the processor time and memory of all processes of an idle `aulario up`."""
+    used, memory = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     for checkout in alternating(against, rounds + 1):
         with (
             TemporaryDirectory(prefix="aulario-bench-") as root,
@@ -90,7 +92,13 @@ def idle(against: Path | None, rounds: int) -> None:
             before_s = tree_s(pid)
             time.sleep(IDLE_S)
             used[checkout.name].append((tree_s(pid) - before_s) / IDLE_S)
+            memory[checkout.name].append(_tree_mb(pid))
     _print_medians("idle, processor time per second", used)
+    _print_medians("idle, memory", memory, unit="MB")
+
+
+def _tree_mb(pid: int) -> float:
+    return own_mb(pid) + sum(map(_tree_mb, child_pids(pid)))
 
 
 def _time_command(checkout: Checkout, *arguments: str | Path) -> tuple[float, float]:
@@ -130,11 +138,11 @@ def running_up(checkout: Checkout, options: Sequence[str]) -> Iterator[int]:
             process.kill()  # older releases can hang if they are stopped just after starting
 
 
-def _print_medians(label: str, seconds: Mapping[str, Sequence[float]]) -> None:
-    medians = {name: median(times[1:]) for name, times in seconds.items()}
-    own_s = medians.pop(THIS.name)
-    comparison = "".join(f"; {name}: {other_s:.3f} s; ratio {own_s / other_s:.2f}" for name, other_s in medians.items())
-    click.echo(f"{label}: {own_s:.3f} s{comparison}")
+def _print_medians(label: str, samples: Mapping[str, Sequence[float]], unit: str = "s") -> None:
+    medians = {name: median(values[1:]) for name, values in samples.items()}
+    own = medians.pop(THIS.name)
+    comparison = "".join(f"; {name}: {other:.3f} {unit}; ratio {own / other:.2f}" for name, other in medians.items())
+    click.echo(f"{label}: {own:.3f} {unit}{comparison}")
 
 
 if __name__ == "__main__":
