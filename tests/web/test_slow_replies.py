@@ -17,7 +17,7 @@ def test_waiting_page_repeats_a_hold_instead_of_booking_the_rooms(tmp_path, monk
         commands.append(command)
 
     monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
-    for method in ("ask", "decide"):
+    for method in ("send_room_request", "decide"):
         monkeypatch.setattr(CommandSender, method, no_reply)
     site = PublicSite(campus_with("Arts", 3), tmp_path)
     cookie = f"aulario-http={site.people.sign_in(create_sign_in_code(tmp_path))}"

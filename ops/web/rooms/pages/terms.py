@@ -212,7 +212,7 @@ def build_routes(
             raise HTTPException(403)
         if name not in map_builder.terms():
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
-        note = partial(request.state.people.note, person, "chose the current term", term=name)
+        note = partial(request.state.people.record_in_audit_trail, person, "chose the current term", term=name)
         answer = await sender.send_admin_command(
             operator, DirectoryRequest(str(uuid4()), CurrentTermChosen(name)), note, person
         )
