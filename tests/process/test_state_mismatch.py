@@ -86,13 +86,13 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
         cluster = Diverged(directory, running, modes)
         cluster.await_agreement()
         assert [cluster.metric(name, "rsm_state_mismatch_total") for name in "abc"] == [0, 0, 0]
-        cluster.request()
         yield cluster
 
 
 @pytest.fixture
 def diverged(cluster: Diverged) -> Diverged:
     cluster.run_c("divergent")
+    cluster.request()  # the bug needs an event, and a restart from a snapshot may replay none
     wait_for(
         lambda: all((server["state_digest"] or {}).get("outliers") for server in cluster.status()["servers"]),
         "every server has identified an outlier",
@@ -132,11 +132,14 @@ def test_a_server_with_corrupted_memory_takes_its_snapshots_from_the_log(diverge
     config = diverged.running.config
     for _ in range(SNAPSHOT_EVENTS // 2):
         diverged.request()
+    wait_for(
+        lambda: any("no other server has confirmed" in line["why"] for line in diverged.logged("c", FROM_THE_LOG)),
+        "server c has fallen back to the log",
+    )
     for server in config.servers:
         wait_for((server.data / DIRECTORY / "history").exists, f"server {server.name} has written its snapshots")
         verified = aulario("log", "verify", server.data, "-o", "json")
         assert (verified.returncode, json.loads(verified.stdout)["snapshots"]) == (0, [])
-    assert "no other server has confirmed" in diverged.logged("c", FROM_THE_LOG)[0]["why"]
 
 
 def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diverged: Diverged) -> None:
