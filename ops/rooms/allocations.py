@@ -49,7 +49,7 @@ def allocations(
     its event are then the start of that period, which may be a move.
 
     With --into, print a copy of a file that was imported with `request --file`, with the columns "Aulario room" and
-    "Aulario note" added. --term defaults to the configured term, and --faculty is that of rows that name none.
+    "Aulario note" added. --term defaults to the current term, and --faculty is that of rows that name none.
 
     The table shows consecutive rooms as a range. In a terminal it has one row per allocation, with an abbreviated
     transaction id; piped output has every column in full.

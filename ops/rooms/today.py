@@ -38,7 +38,7 @@ SHOWN: Final = 5
 
 @click.command()
 @log_options
-@click.option("--term", type=NAME, help="The term (default: all that are in progress, or the configured one).")
+@click.option("--term", type=NAME, help="The term (default: all that are in progress, or the current one).")
 @click.option("--on", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help="Show this date instead of today.")
 @click.option("--faculty", "faculty_id", type=click.IntRange(1), metavar="ID", help="Only this faculty's sections.")
 @click.option("--free", is_flag=True, help="Show the number of free rooms by building and hour instead.")

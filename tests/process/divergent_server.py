@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import sys
 
-from es.machine import Event
 from es.replication import digests
 from nodes.replication.digests import hashing_process
 from ops import cli
@@ -16,19 +15,23 @@ from projections.rooms.machine import RoomsMachine
 SNAPSHOT_EVENTS = 20
 
 
+def with_bug(evolve):
+    def evolve_wrongly(rooms, *arguments):
+        result = evolve(rooms, *arguments)
+        rooms.inventory.faculties.update({number: name.upper() for number, name in rooms.inventory.faculties.items()})
+        return result
+
+    return evolve_wrongly
+
+
 def main(mode: str, *command: str) -> None:
     """Run the `aulario` arguments at the end of `command`."""
-    evolve = RoomsMachine.evolve
-
-    def evolve_wrongly(rooms: RoomsMachine, event: Event, seq: int, ts_us: int) -> None:
-        evolve(rooms, event, seq, ts_us)
-        rooms.inventory.faculties.update({number: name.upper() for number, name in rooms.inventory.faculties.items()})
-
     digests.SMALL_LOG_INTERVAL_US = 500_000  # type: ignore[misc]
     digests.SNAPSHOT_EVENTS = SNAPSHOT_EVENTS  # type: ignore[misc]
     hashing_process.CONFIRMED_WITHIN_S = 5  # type: ignore[misc]
     if mode == "divergent":
-        RoomsMachine.evolve = evolve_wrongly  # type: ignore[method-assign, assignment]
+        for name in ("evolve", "evolve_pair"):
+            setattr(RoomsMachine, name, with_bug(getattr(RoomsMachine, name)))
     sys.argv = ["aulario", *command[command.index("ops.cli") + 1 :]]
     cli.main()
 
