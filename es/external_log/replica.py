@@ -181,7 +181,7 @@ class ExternalLogReplica(Replica):
             self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
             return
         is_vacant = backup_role.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
-        # If a peer has committed more, the engine has lost events, and taking over now would lose them for good.
+        # If a peer has committed more, the engine has lost events, and taking over now would make the loss permanent.
         if (
             is_vacant
             and node.commit_seq >= self._peer_commit_seq

@@ -187,7 +187,7 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
         return
     if not compromised:
         raise CommandExit(f"machine {machine.name} is still running; stop it first, or pass --compromised", REFUSED)
-    # A primary whose keys are revoked here would remove this server from the in-sync set, and nobody could take over.
+    # A primary whose keys are revoked here would remove this server from the in-sync set and so prevent a failover.
     if not any(server["active"] for server in status["servers"] if server not in servers):
         raise CommandExit(
             f"machine {machine.name} may still be the primary; switch it off, or run `aulario switchover` there",

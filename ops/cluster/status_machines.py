@@ -113,7 +113,7 @@ def connected_processes(cluster_status: Mapping[str, Any]) -> set[str]:
 def _replacement_advice(
     machines: Sequence[Machine], cluster_status: Mapping[str, Any], cluster_option: str
 ) -> Iterator[str]:
-    """Yield the commands to run if these machines are lost for good."""
+    """Yield the commands to run if these machines are permanently lost."""
     if _needs_restore(machines, cluster_status):
         names = " and ".join(machine.name for machine in machines)
         subject = f"machines {names} are" if len(machines) > 1 else f"machine {names} is"

@@ -57,7 +57,7 @@ class DigestProcess:
     def poll(self) -> bytes | None:
         """Return the digest, or None while the child is computing it. Raises DigestFailed."""
         has_exited = self.exit_status() is not None
-        # A child that only hashes is reaped here. One that continues is reaped by whoever gave it more work.
+        # A child that only hashes is reaped here. The snapshot manager reaps one that also writes snapshots.
         if self._shared_memory[_IS_HASHED] and (has_exited or self._awaits_confirmation):
             return self._shared_memory[_DIGEST]
         if has_exited:
@@ -127,4 +127,4 @@ def _await_confirmation(shared: mmap.mmap) -> None:
     while not shared[_IS_CONFIRMED]:
         if time.monotonic() > deadline_s:
             raise TimeoutError("no other server has confirmed the state digest")
-        time.sleep(0.05)
+        time.sleep(0.05)  # the parent confirms through shared memory, which cannot wake this process
