@@ -51,17 +51,16 @@ def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> M
         return MismatchCause("changed")
     seq, term, requirements = history.decided[row], history.terms[history.term_of(row)], request.fit or ANY
     catalog = term.catalog_at(seq)
-    holders = [
-        holder
-        for holder in history.room_occupants(term, seq - 1)
-        if history.is_occupying(holder, seq - 1, requirements.times)
-    ]
+    closed_rooms = term.closed_rooms_during(seq - 1, requirements.times)
     for room_id in (*previewed_result.classrooms, *previewed_result.labs, *previewed_result.mobile):
-        bits = catalog.bits[catalog.ids.index(room_id)] if room_id in catalog.ids else 0
-        if bits & term.closed_rooms_during(seq - 1, requirements.times):
+        if room_id not in catalog.ids:
+            continue
+        position = catalog.ids.index(room_id)
+        if catalog.bits[position] & closed_rooms:
             return MismatchCause("closed", room_id)
-        for holder in holders:
-            if catalog.bits[holder.position] & bits:
+        single_rooms = catalog.rooms[position].parts or (room_id,)
+        for holder in history.room_occupants(term, seq - 1, single_rooms):
+            if history.is_occupying(holder, seq - 1, requirements.times):
                 occupant = section_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
                 return MismatchCause("taken", room_id, occupant)
     allowed_rooms = catalog.every & catalog.rooms_open_to(request.faculty_id)

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
-from typing import Final
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Final, TypeVar
 
 from nodes.config.cluster import ClusterConfig
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_sending import overlaps_other_import, send_import
-from ops.rooms.services.preview_mismatches import MismatchCause, find_mismatch_cause
+from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch, find_mismatch_cause
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.preview_results import ListPreview
 
 FOLLOWER_WAIT_S: Final = 60.0
+MISMATCHES_PER_TURN: Final = 100
+"""One booking during an import can change the room of every later row. Pages are served between these groups."""
+
+_Result = TypeVar("_Result")
 
 
 class ImportSender:
@@ -45,23 +49,30 @@ class ImportSender:
                 self._import_job.record_history_head(self._follower.history)
             return self._import_job.was_outdated
 
-        return asyncio.run_coroutine_threadsafe(check_for_other_import(), self._loop).result(FOLLOWER_WAIT_S)
+        return self._run_on_event_loop(check_for_other_import())
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         submission.send(stops_on_signals=False)
-        causes = asyncio.run_coroutine_threadsafe(self._find_mismatch_causes(submission), self._loop).result(
-            FOLLOWER_WAIT_S
-        )
+        self._run_on_event_loop(self._wait_for_results(submission))
+        causes: list[MismatchCause] = []
+        for start in range(0, len(submission.mismatches), MISMATCHES_PER_TURN):
+            mismatches = submission.mismatches[start : start + MISMATCHES_PER_TURN]
+            causes += self._run_on_event_loop(self._find_mismatch_causes(mismatches))
         self._import_job.differences += zip(submission.mismatches, causes, strict=True)
         return causes
 
-    async def _find_mismatch_causes(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+    def _run_on_event_loop(self, reading: Coroutine[None, None, _Result]) -> _Result:
         """Read the history on the event loop, which is the only place where it changes."""
+        return asyncio.run_coroutine_threadsafe(reading, self._loop).result(FOLLOWER_WAIT_S)
+
+    async def _wait_for_results(self, submission: BulkSubmission) -> None:
         self._follower.record_receipt(submission.last_receipt)
         await self._follower.wait_for_seq(submission.last_seq)
         if not submission.is_complete:  # the next preview must know what this import has done so far
             self._import_job.record_history_head(self._follower.history)
-        return [find_mismatch_cause(self._follower.history, mismatch) for mismatch in submission.mismatches]
+
+    async def _find_mismatch_causes(self, mismatches: Sequence[PreviewMismatch]) -> list[MismatchCause]:
+        return [find_mismatch_cause(self._follower.history, mismatch) for mismatch in mismatches]
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         job = self._import_job

@@ -145,3 +145,22 @@ def test_log_explains_why_a_result_differs_from_the_preview():
         False,
         True,
     ]
+
+
+def test_explaining_a_difference_reads_only_the_bookings_of_the_previewed_room(monkeypatch):
+    driver = campus()
+    send(driver, section(7, 80))
+    send(driver, section(8, 20, "pc"))
+    row = preview_of(driver, [section(2, 20)]).rows[0]
+    send(driver, section(9, 35))
+    mismatch = PreviewMismatch(row.wish, row.result, result_message(send(driver, row.wish), None))
+    history, examined = RequestHistory.of(driver.batches), []
+    is_occupying = RequestHistory.is_occupying
+
+    def record_occupant(self, holder, seq, hours):
+        examined.append(self.program_of(holder.row))
+        return is_occupying(self, holder, seq, hours)
+
+    monkeypatch.setattr(RequestHistory, "is_occupying", record_occupant)
+    assert find_mismatch_cause(history, mismatch) == ("taken", "plain", "Course 9")
+    assert examined == ["Course 9"]
