@@ -158,7 +158,7 @@ class BatchBuilder:
                 stored_events.append(fields)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.truncate(count)
-            name = _describe_type(events[len(stored_events)])
+            name = _describe_event_type(events[len(stored_events)])
             raise InvalidEvent(f"cannot store event {len(stored_events) + 1}{name}: {error}") from None
         if self.bytes > ENTRIES_BYTES_MAX or len(entries) > BATCH_ENTRIES_MAX:
             size = self.bytes - bytes_before
@@ -231,7 +231,7 @@ def _to_plain(value: Any, depth: int = 0) -> Any:
     raise TypeError(f"{type(value).__name__} is not allowed; use None, bool, int, str, bytes or tuples of these")
 
 
-def _describe_type(event: Any) -> str:
+def _describe_event_type(event: Any) -> str:
     return f" ({event[0][:64]!r})" if isinstance(event, tuple) and event and isinstance(event[0], str) else ""
 
 

@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 
 PROBE_FILE = ".probe"
 """Created and removed to test the journal. A crash in between leaves an empty file until the next probe."""
@@ -43,7 +43,7 @@ def flush_directory(directory: Path) -> None:
 
     Raise `OSError` if either step fails.
     """
-    fd = open_file(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+    fd = open_with_spare_descriptor(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         os.fsync(fd)
     finally:
@@ -56,7 +56,7 @@ def preallocate(path: Path, size_bytes: int) -> None:
 
     Raise `OSError` on failure, in which case the file may have been partly extended.
     """
-    fd = open_file(path, os.O_WRONLY | os.O_CLOEXEC)
+    fd = open_with_spare_descriptor(path, os.O_WRONLY | os.O_CLOEXEC)
     try:
         end = os.fstat(fd).st_size
         while end < size_bytes:
@@ -69,5 +69,5 @@ def preallocate(path: Path, size_bytes: int) -> None:
 
 def _probe_journal(directory: Path) -> None:
     probe = directory / PROBE_FILE
-    os.close(open_file(probe, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600))
+    os.close(open_with_spare_descriptor(probe, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600))
     probe.unlink()

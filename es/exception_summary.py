@@ -9,7 +9,7 @@ from traceback import format_exception_only, walk_tb
 SUMMARY_CHARS_MAX = 300
 
 
-def summarize(error: BaseException) -> str:
+def summarize_exception(error: BaseException) -> str:
     """Return the exception and the last line of application code that it passed, as in `KeyError: 3 (loans.py:45)`.
 
     Frames of the kernel and of libraries are skipped, because the mistake is in the code that called them.

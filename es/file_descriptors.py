@@ -61,6 +61,6 @@ def call_with_spare_descriptors(act: Callable[[], T]) -> T:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft_limit, hard_limit))
 
 
-def open_file(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:
+def open_with_spare_descriptor(path: str | os.PathLike[str], flags: int, mode: int = 0o666) -> int:
     """Open a file like `os.open`, using a reserved file descriptor if no other is free."""
     return call_with_spare_descriptors(lambda: os.open(path, flags, mode))

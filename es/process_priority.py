@@ -48,10 +48,10 @@ def throttle_while_written(log_file: Path) -> None:
     Call this from the main thread. It takes over SIGPROF.
     """
 
-    def pause(_number: int, _frame: FrameType | None) -> None:
+    def sleep_if_throttled(_number: int, _frame: FrameType | None) -> None:
         if pause_s := throttle_delay_s(WORK_S, log_file):
             time.sleep(pause_s)
 
-    signal.signal(signal.SIGPROF, pause)
+    signal.signal(signal.SIGPROF, sleep_if_throttled)
     signal.setitimer(signal.ITIMER_PROF, WORK_S, WORK_S)
     atexit.register(signal.setitimer, signal.ITIMER_PROF, 0)  # at exit, Python restores the default action: termination

@@ -16,7 +16,7 @@ _renamed: dict[str, dict[str, str]] = {}
 """The `RENAMED` tables of the layers that have been imported. Another distribution's `ops` never adds one."""
 
 
-def _module_table(name: str, table: str) -> dict[str, Any]:
+def _load_relocation_table(name: str, table: str) -> dict[str, Any]:
     """Return `MOVED` or `SPLIT` for the layer of a module. They are loaded only once a module is not found."""
     layer = name.partition(".")[0]
     if f"{layer}.compat" not in sys.modules:  # not one of our packages
@@ -28,7 +28,7 @@ class OldPaths:
     """Find a module by its former path. Python tries this finder last."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        moved = _module_table(name, "MOVED") if name.partition(".")[0] in PACKAGES else {}
+        moved = _load_relocation_table(name, "MOVED") if name.partition(".")[0] in PACKAGES else {}
         package, _, short_name = name.rpartition(".")
         moved_to = moved.get(name) or (f"{moved[package]}.{short_name}" if package in moved else None)
         if moved_to is None:
@@ -57,7 +57,7 @@ class _MovedModuleLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         """Populate `module` from the module's new location, or replace it in `sys.modules` with the moved module."""
-        if other_parts := _module_table(module.__name__, "SPLIT").get(module.__name__):
+        if other_parts := _load_relocation_table(module.__name__, "SPLIT").get(module.__name__):
             for part in (*other_parts, self._new_spec.name):
                 vars(module).update(vars(_import_with_old_names(part)))
         elif self._new_spec.submodule_search_locations is None:
@@ -73,7 +73,7 @@ class _MovedModuleLoader:
 
     def _resolve_attribute(self, package: str, name: str) -> Any:
         old_path = f"{package}.{name}"
-        if old_path in _module_table(package, "MOVED"):
+        if old_path in _load_relocation_table(package, "MOVED"):
             return import_module(old_path)
         return getattr(_import_with_old_names(self._new_spec.name), name)
 

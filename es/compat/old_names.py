@@ -10,10 +10,15 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "stamp_of": "decode_stamp",
     },
     "es.durable_files": {"naming": "attach_path_to_errors"},
+    "es.exception_summary": {"summarize": "summarize_exception"},
     "es.external_log.backup": {"ExternalLogBackup.unanswered_us": "fetch_wait_us", "Reading": "ExternalLogBackup"},
     "es.external_log.primary": {"EngineLeading": "ExternalLogPrimary"},
     "es.external_log.replica": {"EngineReplica": "ExternalLogReplica"},
-    "es.file_descriptors": {"keep_reserve": "reserve_descriptors", "with_reserve": "call_with_spare_descriptors"},
+    "es.file_descriptors": {
+        "keep_reserve": "reserve_descriptors",
+        "open_file": "open_with_spare_descriptor",
+        "with_reserve": "call_with_spare_descriptors",
+    },
     "es.log.base": {"Head": "LogHead", "Identity": "NodeIdentity", "Write": "LogWrite"},
     "es.log.chain_rules": {
         "CachedLogState.after": "after_write",

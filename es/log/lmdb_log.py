@@ -40,7 +40,7 @@ import msgpack
 from es.codec import HASH_BYTES, Batch, BatchStamp, decode_batch, decode_stamp
 from es.durable_files import DISK_REFUSES, flush_directory, preallocate
 from es.errors import LogDamaged, LogError, LogMissing, LogWriteFailed, RemoteProtocolError
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
 from es.log.chain_rules import CachedLogState, find_link_error, head_of
 from es.log.directory_lock import DirectoryLock
@@ -203,7 +203,7 @@ class LmdbLog(EventLog):
         if seq < 1:
             return None
         with self._read_transaction() as txn, txn.cursor(self._batches_db) as cursor:
-            return cursor.item() if _seek(cursor, seq) else None
+            return cursor.item() if _seek_at_or_before(cursor, seq) else None
 
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
         batch: Batch | None = None
@@ -215,12 +215,12 @@ class LmdbLog(EventLog):
                 batch = next_batch
                 yield batch
 
-    def find_batches(self, text: bytes, last_seq: int) -> list[Batch]:
+    def find_batches_containing(self, text: bytes, last_seq: int) -> list[Batch]:
         """Return the batches that begin by `last_seq` and whose encoding contains `text`. No other batch is decoded."""
         found = []
         with self._read_transaction() as txn, txn.cursor(self._batches_db) as cursor:
             for key, value in cursor:
-                if _first_seq(key) > last_seq:
+                if _first_seq_from_key(key) > last_seq:
                     break
                 if text in value:
                     found.append((key, value))
@@ -258,11 +258,11 @@ class LmdbLog(EventLog):
         except lmdb.Error as error:
             raise self._damage_error(str(error)) from error
         with self._read_transaction() as txn:
-            stored_value = self._meta_value(txn, b"format")
+            stored_value = self._read_meta_value(txn, b"format")
             if stored_value != FORMAT:
                 raise LogError(f"the log in {self._path} has format {stored_value!r}; this version supports {FORMAT!r}")
             names = (b"cluster_id", b"node", b"incarnation")
-            self._identity = NodeIdentity(*(self._meta_value(txn, name).decode() for name in names))
+            self._identity = NodeIdentity(*(self._read_meta_value(txn, name).decode() for name in names))
 
     def _preallocate_map(self) -> None:
         """Extend the data file with zeros to the size of the memory map, and flush it to disk.
@@ -284,13 +284,13 @@ class LmdbLog(EventLog):
 
     def _load_state(self) -> CachedLogState:
         with self._read_transaction() as txn:
-            head = LogHead(*msgpack.unpackb(self._meta_value(txn, b"head")))
-            commit_seq = int(self._meta_value(txn, b"commit_seq"))
+            head = LogHead(*msgpack.unpackb(self._read_meta_value(txn, b"head")))
+            commit_seq = int(self._read_meta_value(txn, b"commit_seq"))
             with txn.cursor(self._batches_db) as cursor:
                 last_item = cursor.item() if cursor.last() else None
             with txn.cursor(self._meta_db) as cursor:
                 names = [name for name in cursor.iternext(values=False) if name.startswith(_RECORD_PREFIX)]
-            records = {name[len(_RECORD_PREFIX) :].decode(): self._meta_value(txn, name) for name in names}
+            records = {name[len(_RECORD_PREFIX) :].decode(): self._read_meta_value(txn, name) for name in names}
         if (EMPTY if last_item is None else head_of(self._decode(*last_item))) != head:
             raise self._damage_error(f"its last batch does not match the recorded head at seq {head.seq}")
         if commit_seq > head.seq:
@@ -301,7 +301,7 @@ class LmdbLog(EventLog):
         with self._read_transaction() as txn:
             if txn.get(_WRITES, db=self._meta_db) is None:
                 return 0  # no write has happened since the counter was introduced
-            return int(self._meta_value(txn, _WRITES))
+            return int(self._read_meta_value(txn, _WRITES))
 
     def _head_after_truncation(self, truncate_after: int | None) -> LogHead:
         """Return the last position of the log after truncating at `truncate_after`, which must end a batch."""
@@ -317,7 +317,7 @@ class LmdbLog(EventLog):
         with self._environment.begin(write=True) as txn:
             if retained_head.seq < self._cached_state.head.seq:
                 with txn.cursor(self._batches_db) as cursor:
-                    while cursor.last() and _first_seq(cursor.key()) > retained_head.seq:
+                    while cursor.last() and _first_seq_from_key(cursor.key()) > retained_head.seq:
                         cursor.delete()
             for batch in write.batches:
                 # put() returns False for an out-of-order key, which means the file differs from our cached state.
@@ -395,9 +395,9 @@ class LmdbLog(EventLog):
 
         Return False if `seq` is past the end of the log. Raise `LogDamaged` if its batch is missing.
         """
-        if _seek(cursor, seq) and self._decode(*cursor.item()).last_seq >= seq:
+        if _seek_at_or_before(cursor, seq) and self._decode(*cursor.item()).last_seq >= seq:
             return True
-        if cursor.last() and _first_seq(cursor.key()) > seq:
+        if cursor.last() and _first_seq_from_key(cursor.key()) > seq:
             raise self._damage_error(f"no batch holds seq {seq}")
         return False
 
@@ -409,14 +409,16 @@ class LmdbLog(EventLog):
         try:
             decoded_value = read(value[HASH_BYTES:])
         except RemoteProtocolError as error:
-            raise self._damage_error(f"at seq {_first_seq(key)}: {error}") from error
+            raise self._damage_error(f"at seq {_first_seq_from_key(key)}: {error}") from error
         if decoded_value.hash != value[:HASH_BYTES]:
-            raise self._damage_error(f"the batch at seq {_first_seq(key)} does not match its hash")
-        if decoded_value.first_seq != _first_seq(key):
-            raise self._damage_error(f"the batch of seq {decoded_value.first_seq} is stored at seq {_first_seq(key)}")
+            raise self._damage_error(f"the batch at seq {_first_seq_from_key(key)} does not match its hash")
+        if decoded_value.first_seq != _first_seq_from_key(key):
+            raise self._damage_error(
+                f"the batch of seq {decoded_value.first_seq} is stored at seq {_first_seq_from_key(key)}"
+            )
         return decoded_value
 
-    def _meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
+    def _read_meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
         stored_value = txn.get(name, db=self._meta_db)
         if stored_value is None:
             raise self._damage_error(f"its {name.decode()} is missing")
@@ -523,7 +525,7 @@ def _reserve_lock_file(path: Path) -> None:
     LMDB writes to that file through a memory map, so a full disk would kill the process with SIGBUS. Allocating the
     space first raises `OSError` instead.
     """
-    fd = open_file(path / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    fd = open_with_spare_descriptor(path / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         os.posix_fallocate(fd, 0, _LOCK_FILE_BYTES)
     except OSError as error:
@@ -537,14 +539,14 @@ def _round_down_to_pages(size_bytes: int) -> int:
     return size_bytes - size_bytes % mmap.PAGESIZE
 
 
-def _seek(cursor: lmdb.Cursor[bytes], seq: int) -> bool:
+def _seek_at_or_before(cursor: lmdb.Cursor[bytes], seq: int) -> bool:
     """Move the cursor to the last batch that starts at or before event `seq`. Return False if there is none."""
     if cursor.set_range(_key.pack(seq)):
-        return _first_seq(cursor.key()) == seq or cursor.prev()
+        return _first_seq_from_key(cursor.key()) == seq or cursor.prev()
     return cursor.last()
 
 
-def _first_seq(key: bytes) -> int:
+def _first_seq_from_key(key: bytes) -> int:
     return int.from_bytes(key, "big")
 
 

@@ -21,7 +21,7 @@ import msgpack
 
 from es.codec import Batch, Plain
 from es.errors import EsError
-from es.exception_summary import summarize
+from es.exception_summary import summarize_exception
 from es.log.base import EventLog
 from es.safe_msgpack import unpack_single_value
 
@@ -106,7 +106,9 @@ def encode_state(projection: Projection) -> bytes:
     try:
         body: bytes = msgpack.packb(projection.to_plain())
     except Exception as error:  # noqa: BLE001 - application code can raise anything
-        raise SnapshotUnusable(f"could not save the state at event {projection.seq}: {summarize(error)}") from None
+        raise SnapshotUnusable(
+            f"could not save the state at event {projection.seq}: {summarize_exception(error)}"
+        ) from None
     return body
 
 
@@ -115,10 +117,10 @@ def restore_copy(projection: Projection, fresh: Projection) -> None:
 
     Raise SnapshotUnusable if that fails or results in a different state.
     """
-    restore_and_compare(fresh, Snapshot(projection.seq, b"", encode_state(projection)))
+    restore_and_check_round_trip(fresh, Snapshot(projection.seq, b"", encode_state(projection)))
 
 
-def restore_and_compare(empty_projection: Projection, snapshot: Snapshot) -> None:
+def restore_and_check_round_trip(empty_projection: Projection, snapshot: Snapshot) -> None:
     """Load a snapshot, and check that saving the result gives the same snapshot.
 
     Raise SnapshotUnusable if not, after which the projection must be discarded.
@@ -145,7 +147,7 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
     assert batch_stamp is not None and batch_stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
     snapshot = Snapshot(batch_stamp.last_seq, batch_stamp.hash, encode_state(projection))
     if fresh is not None:
-        restore_and_compare(fresh, snapshot)
+        restore_and_check_round_trip(fresh, snapshot)
     return encode_snapshot(snapshot, projection.layout, seed)
 
 
@@ -211,7 +213,7 @@ def restore(projection: Projection, snapshot: Snapshot) -> None:
         projection.restore(msgpack.unpackb(snapshot.body, use_list=False))
     except Exception as error:  # noqa: BLE001 - application code can raise anything
         raise RestoreFailed(
-            f"could not restore the state at event {snapshot.seq}: {summarize(error)}; "
+            f"could not restore the state at event {snapshot.seq}: {summarize_exception(error)}; "
             "fix `restore`, and increase `layout` whenever the format of `to_plain` changes"
         ) from None
     projection.seq = snapshot.seq

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from es.codec import BatchBuilder, BatchFull, BatchTooLarge, InvalidEvent, StoredEvent, new_tuple
-from es.exception_summary import summarize
+from es.exception_summary import summarize_exception
 from es.machine import Accepted, Event, ReadResult, Refused, get_evolve_pair
 from es.replication import events
 from es.replication.data_node import DataNode
@@ -108,7 +108,7 @@ class ApplicationRunner:
             try:
                 machine.extend(by_us)
             except Exception as error:  # noqa: BLE001 - application code can raise anything
-                self._node.out.append(ApplicationFailed(name, "extend", summarize(error)))
+                self._node.out.append(ApplicationFailed(name, "extend", summarize_exception(error)))
                 batch.truncate(entry.offset)
                 self._rebuild_state(batch)
                 return
@@ -120,7 +120,7 @@ class ApplicationRunner:
         self, batch: BatchBuilder, application: str, added_events: Sequence[StoredEvent], now_us: int
     ) -> bool:
         """Apply the events that were just added to the batch. If that fails, undo all of them and return False."""
-        if self._recent_failures and (message := self._recent_failure(added_events, now_us)) is not None:
+        if self._recent_failures and (message := self._find_recent_failure(added_events, now_us)) is not None:
             self._node.out.append(ApplicationFailed(application, "evolve", message))
             batch.truncate(len(batch.entries) - len(added_events))
             return False
@@ -145,7 +145,7 @@ class ApplicationRunner:
                 index += applied_count
                 fold.seq += applied_count
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            message = f"{event.type} version {event.version}: {summarize(error)}"
+            message = f"{event.type} version {event.version}: {summarize_exception(error)}"
         else:
             return True
         self._node.out.append(ApplicationFailed(application, "evolve", message))
@@ -156,7 +156,7 @@ class ApplicationRunner:
         self._rebuild_state(batch)
         return False
 
-    def _recent_failure(self, added_events: Sequence[StoredEvent], now_us: int) -> str | None:
+    def _find_recent_failure(self, added_events: Sequence[StoredEvent], now_us: int) -> str | None:
         """Return why `evolve` recently rejected the same events, or None.
 
         A rebuild blocks the server, so a client that keeps retrying must not cause one each time.
@@ -177,7 +177,7 @@ class ApplicationRunner:
         self._node.fold = fold
 
     def _report_failure(self, application: str, step: FailedStep, error: Exception) -> None:
-        message = str(error) if isinstance(error, InvalidEvent) else summarize(error)
+        message = str(error) if isinstance(error, InvalidEvent) else summarize_exception(error)
         self._node.out.append(ApplicationFailed(application, step, message))
 
 

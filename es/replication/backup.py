@@ -41,7 +41,7 @@ class BackupRole:
         self.level_us = now_us
         self._primary_commit_seq = 0
         self._beacon_sent_us = 0
-        self._early_batches: dict[int, Batch] = {}
+        self._out_of_order_batches: dict[int, Batch] = {}
         self._fetch_sent_us: int | None = None
         self._fetch_position = EMPTY
         self._gap_since_us: int | None = None
@@ -93,8 +93,8 @@ class BackupRole:
 
     def _buffer_early_batch(self, batch: Batch, now_us: int) -> None:
         """Buffer an out-of-order batch until the gap before it is repaired. Drop it if the buffer is full."""
-        if len(self._early_batches) < STASH_FRAMES_MAX:
-            self._early_batches[batch.first_seq] = batch
+        if len(self._out_of_order_batches) < STASH_FRAMES_MAX:
+            self._out_of_order_batches[batch.first_seq] = batch
         else:
             self.node.count_ignored("stash full")
         self._record_gap(now_us)
@@ -113,14 +113,14 @@ class BackupRole:
         node = self.node
         for batch in batches:
             node.chain.append(batch)
-        while (buffered_batch := self._early_batches.pop(node.chain.head.seq + 1, None)) is not None:
+        while (buffered_batch := self._out_of_order_batches.pop(node.chain.head.seq + 1, None)) is not None:
             if find_link_error(node.chain.head, buffered_batch) is not None:
                 break
             node.chain.append(buffered_batch)
             batches.append(buffered_batch)
-        if self._early_batches:
-            self._early_batches = {
-                seq: batch for seq, batch in self._early_batches.items() if seq > node.chain.head.seq
+        if self._out_of_order_batches:
+            self._out_of_order_batches = {
+                seq: batch for seq, batch in self._out_of_order_batches.items() if seq > node.chain.head.seq
             }
         self.matched = node.chain.head
         self._gap_since_us = None

@@ -74,13 +74,13 @@ class BatchChain:
 
     def batch_at(self, seq: int) -> Batch | None:
         """Return the batch that contains event `seq`, whether durable or not, or None."""
-        if self._in_memory(seq):
+        if self._is_in_memory(seq):
             return next((batch for batch in reversed(self.recent) if batch.first_seq <= seq <= batch.last_seq), None)
         return self.log.batch_at(seq)
 
     def stamp_at(self, seq: int) -> BatchStamp | None:
         """Return the epoch, sequence range and hash of the committed batch that contains event `seq`."""
-        if self._in_memory(seq):
+        if self._is_in_memory(seq):
             batch = self.batch_at(seq)
             return None if batch is None else batch.stamp
         return self.log.stamp_at(seq)
@@ -111,12 +111,12 @@ class BatchChain:
         return tuple(encoded_batches)
 
     def _batch_ending_at(self, seq: int) -> Batch | None:
-        if self._in_memory(seq):
+        if self._is_in_memory(seq):
             return self._recent_by_last_seq.get(seq)
         batch = self.log.batch_at(seq) if seq > 0 else None
         return batch if batch is not None and batch.last_seq == seq else None
 
-    def _in_memory(self, seq: int) -> bool:
+    def _is_in_memory(self, seq: int) -> bool:
         """Return whether event `seq` must be looked up in memory rather than on disk.
 
         The disk lags behind memory: it may lack the newest batches, or still hold batches that have been discarded.

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from es.codec import Batch, LogEntry, Plain, new_tuple
-from es.exception_summary import summarize
+from es.exception_summary import summarize_exception
 from es.log.snapshot import SnapshotUnusable
 from es.machine import Event, EventNotApplicable, Machine, UnknownEvent, get_evolve_pair
 from es.replication import events
@@ -86,7 +86,7 @@ class Fold:
             raise self._wrap_error(entry, error) from None
 
     def _wrap_error(self, entry: LogEntry, error: Exception) -> UnknownEvent:
-        failure = error if isinstance(error, UnknownEvent) else EventNotApplicable(summarize(error))
+        failure = error if isinstance(error, UnknownEvent) else EventNotApplicable(summarize_exception(error))
         failure.where = (
             f"event {self.seq} (application {entry.application!r}, type {entry.type!r}, version {entry.version!r})"
         )

@@ -330,109 +330,115 @@ def sender_of(message: Message) -> str | None:
     return None
 
 
-def _as_name(value: Any) -> str:
+def _parse_name(value: Any) -> str:
     if type(value) is str and 0 < len(value) <= NAME_CHARS_MAX:
         return value
     raise ValueError(f"expected a name of 1 to {NAME_CHARS_MAX} characters")
 
 
-def _as_run_id(value: Any) -> str:
+def _parse_run_id(value: Any) -> str:
     if type(value) is str and len(value) <= LIFE_CHARS_MAX:
         return value
     raise ValueError("expected a process run id")
 
 
-def _as_layout(value: Any) -> str:
+def _parse_layout(value: Any) -> str:
     if type(value) is str and len(value) <= LAYOUT_CHARS_MAX:
         return value
     raise ValueError(f"expected a snapshot format version of at most {LAYOUT_CHARS_MAX} characters")
 
 
-def _as_number(value: Any) -> int:
+def _parse_number(value: Any) -> int:
     if type(value) is int and 0 <= value < NUMBER_END:
         return value
     raise ValueError(f"expected an integer from 0 to {NUMBER_END - 1}")
 
 
-def _as_hash(value: Any) -> bytes:
+def _parse_hash(value: Any) -> bytes:
     if type(value) is bytes and len(value) == HASH_BYTES:
         return value
     raise ValueError(f"expected a hash of {HASH_BYTES} bytes")
 
 
-def _as_bytes(value: Any) -> bytes:
+def _parse_bytes(value: Any) -> bytes:
     if type(value) is bytes:
         return value
     raise ValueError("expected bytes")
 
 
-def _as_checkpoint(value: Any) -> bytes:
-    if len(_as_bytes(value)) <= CHECKPOINT_BYTES_MAX:
-        return _as_bytes(value)
+def _parse_checkpoint(value: Any) -> bytes:
+    if len(_parse_bytes(value)) <= CHECKPOINT_BYTES_MAX:
+        return _parse_bytes(value)
     raise ValueError(f"the checkpoint exceeds {CHECKPOINT_BYTES_MAX} bytes")
 
 
-def _as_tuple(value: Any) -> tuple[Any, ...]:
+def _parse_tuple(value: Any) -> tuple[Any, ...]:
     if type(value) is tuple:
         return value
     raise ValueError("expected an array")
 
 
-def _as_member(value: Any) -> Member:
-    node, incarnation = _as_tuple(value)
-    return Member(_as_name(node), _as_name(incarnation))
+def _parse_member(value: Any) -> Member:
+    node, incarnation = _parse_tuple(value)
+    return Member(_parse_name(node), _parse_name(incarnation))
 
 
-def _as_members(value: Any) -> tuple[Member, ...]:
-    if len(_as_tuple(value)) > MEMBERS_MAX:
+def _parse_members(value: Any) -> tuple[Member, ...]:
+    if len(_parse_tuple(value)) > MEMBERS_MAX:
         raise ValueError(f"the member list has more than {MEMBERS_MAX} entries")
-    members = tuple(_as_member(item) for item in value)
+    members = tuple(_parse_member(item) for item in value)
     if list(members) != sorted(set(members)):
         raise ValueError("the list of cluster members must be sorted and have no duplicates")
     return members
 
 
-def _as_batch_list(value: Any) -> tuple[bytes, ...]:
-    if len(_as_tuple(value)) > FETCH_BATCHES_MAX:
+def _parse_batch_list(value: Any) -> tuple[bytes, ...]:
+    if len(_parse_tuple(value)) > FETCH_BATCHES_MAX:
         raise ValueError(f"the message has more than {FETCH_BATCHES_MAX} batches")
-    return tuple(_as_bytes(item) for item in value)
+    return tuple(_parse_bytes(item) for item in value)
 
 
-def _as_register(value: Any) -> Register:
-    cluster_id, epoch, primary, in_sync, generation, author = _as_tuple(value)
+def _parse_register(value: Any) -> Register:
+    cluster_id, epoch, primary, in_sync, generation, author = _parse_tuple(value)
     return Register(
-        cluster_id=_as_name(cluster_id),
-        epoch=_as_number(epoch),
-        primary=_as_member(primary),
-        in_sync=_as_members(in_sync),
-        witness_generation=_as_number(generation),
-        author=_as_run_id(author),
+        cluster_id=_parse_name(cluster_id),
+        epoch=_parse_number(epoch),
+        primary=_parse_member(primary),
+        in_sync=_parse_members(in_sync),
+        witness_generation=_parse_number(generation),
+        author=_parse_run_id(author),
     )
 
 
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
-    "frame": (Frame, (_as_name, _as_number, _as_number, _as_bytes)),
-    "beacon": (Beacon, (_as_register, _as_number, _as_hash, _as_number, _as_number, _as_number)),
-    "ack": (Ack, (_as_name, _as_number, _as_member, _as_number, _as_hash)),
-    "beacon-ack": (BeaconAck, (_as_name, _as_number, _as_member, _as_number, _as_number, _as_hash, _as_number)),
-    "fetch": (Fetch, (_as_name, _as_number, _as_member, _as_number, _as_hash)),
-    "batches": (Batches, (_as_name, _as_number, _as_number, _as_number, _as_hash, _as_number, _as_batch_list)),
-    "mismatch": (Mismatch, (_as_name, _as_number, _as_hash, _as_number, _as_hash)),
-    "rolled-back": (RolledBack, (_as_name, _as_number, _as_member, _as_number)),
-    "checkpointed": (Checkpointed, (_as_name, _as_checkpoint)),
-    "state-digest": (StateDigest, (_as_name, _as_name, _as_number, _as_hash, _as_layout, _as_hash)),
-    "outdated": (Outdated, (_as_name, _as_number)),
-    "heartbeat": (Heartbeat, (_as_name, _as_number, _as_member)),
-    "prevote": (Prevote, (_as_name, _as_number, _as_member)),
-    "granted": (Granted, (_as_name, _as_number, _as_member)),
+    "frame": (Frame, (_parse_name, _parse_number, _parse_number, _parse_bytes)),
+    "beacon": (Beacon, (_parse_register, _parse_number, _parse_hash, _parse_number, _parse_number, _parse_number)),
+    "ack": (Ack, (_parse_name, _parse_number, _parse_member, _parse_number, _parse_hash)),
+    "beacon-ack": (
+        BeaconAck,
+        (_parse_name, _parse_number, _parse_member, _parse_number, _parse_number, _parse_hash, _parse_number),
+    ),
+    "fetch": (Fetch, (_parse_name, _parse_number, _parse_member, _parse_number, _parse_hash)),
+    "batches": (
+        Batches,
+        (_parse_name, _parse_number, _parse_number, _parse_number, _parse_hash, _parse_number, _parse_batch_list),
+    ),
+    "mismatch": (Mismatch, (_parse_name, _parse_number, _parse_hash, _parse_number, _parse_hash)),
+    "rolled-back": (RolledBack, (_parse_name, _parse_number, _parse_member, _parse_number)),
+    "checkpointed": (Checkpointed, (_parse_name, _parse_checkpoint)),
+    "state-digest": (StateDigest, (_parse_name, _parse_name, _parse_number, _parse_hash, _parse_layout, _parse_hash)),
+    "outdated": (Outdated, (_parse_name, _parse_number)),
+    "heartbeat": (Heartbeat, (_parse_name, _parse_number, _parse_member)),
+    "prevote": (Prevote, (_parse_name, _parse_number, _parse_member)),
+    "granted": (Granted, (_parse_name, _parse_number, _parse_member)),
     "compare-and-swap": (
         CompareAndSwap,
-        (_as_name, _as_number, _as_member, _as_member, _as_members, _as_run_id, _as_number),
+        (_parse_name, _parse_number, _parse_member, _parse_member, _parse_members, _parse_run_id, _parse_number),
     ),
-    "leaving": (Leaving, (_as_name, _as_number, _as_member)),
-    "registered": (Registered, (_as_register, _as_number)),
-    "challenge": (Challenge, (_as_name, _as_name)),
-    "unregistered": (Unregistered, (_as_name, _as_member, _as_name, _as_number, _as_number)),
+    "leaving": (Leaving, (_parse_name, _parse_number, _parse_member)),
+    "registered": (Registered, (_parse_register, _parse_number)),
+    "challenge": (Challenge, (_parse_name, _parse_name)),
+    "unregistered": (Unregistered, (_parse_name, _parse_member, _parse_name, _parse_number, _parse_number)),
 }
 _KIND = {message: kind for kind, (message, _) in _SCHEMA.items()}
 
@@ -458,7 +464,7 @@ def unpack(data: bytes) -> Message:
 def unpack_register(data: bytes) -> Register:
     """Decode a stored membership record (`Register`). Raise RemoteProtocolError if it is invalid."""
     try:
-        return _as_register(unpack_single_value(data))
+        return _parse_register(unpack_single_value(data))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"invalid cluster membership record (register): {error}") from None
 

@@ -105,7 +105,7 @@ class PrimaryRole:
         assert node.fold.seq == node.chain.head.seq, "a primary must have applied its whole log"
         self.node = node
         self.clock = LogClock.start(node.last_ts_us, now)
-        self._applications = ApplicationRunner(node)
+        self._application_runner = ApplicationRunner(node)
         self.open_batch: BatchBuilder | None = None
         self.flights: deque[InFlightBatch] = deque()
         self.reads: deque[PendingRead] = deque()
@@ -119,7 +119,7 @@ class PrimaryRole:
         self.pending: Member | None = None
         self.opened = False
         self._open_batch_answers: list[ClientAnswer] = []
-        self._previous_batch_requests = 0
+        self._last_batch_request_count = 0
         self._unanswered_count = 0
         self._join_target_seq = 0
         self._proposal_write_serial = 0
@@ -155,7 +155,7 @@ class PrimaryRole:
             batch = self._rotate_batch(now)
             if batch is None:
                 return BUSY
-        decision = self._applications.decide(batch, waiter, application, command, now.boot_us)
+        decision = self._application_runner.decide(batch, waiter, application, command, now.boot_us)
         if type(decision) is ClientAnswer:  # events were recorded, so the reply waits for this batch
             self._open_batch_answers.append(decision)
         elif isinstance(decision, Refused):
@@ -183,7 +183,7 @@ class PrimaryRole:
         jump_us = self.clock.detect_jump_us(now)
         if jump_us:
             self._record_kernel_event(batch, ClockAnomaly(jump_us))
-        self._schedule_extension(self._stall_duration_us(now.boot_us), now)
+        self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
         self._extend_deadlines(batch)
         self._record_timer_events(batch, now.boot_us)
         return batch
@@ -202,11 +202,13 @@ class PrimaryRole:
         Call this before adding timer events to the batch, so that nothing expires because of the outage (R13).
         """
         if self._pending_extension_us:
-            self._applications.extend_deadlines(batch, self._pending_extension_us)
+            self._application_runner.extend_deadlines(batch, self._pending_extension_us)
             self._pending_extension_us = 0
 
     def _record_timer_events(self, batch: BatchBuilder, now_us: int) -> None:
-        self._applications.record_timer_events(batch, DUE_EVENTS_PER_BATCH + self._previous_batch_requests, now_us)
+        self._application_runner.record_timer_events(
+            batch, DUE_EVENTS_PER_BATCH + self._last_batch_request_count, now_us
+        )
 
     def _record_kernel_event(self, batch: BatchBuilder, event: KernelEvent) -> None:
         self.node.fold.evolve(batch.add(events.APPLICATION, events.encode_event(event)), batch.ts_us)
@@ -224,7 +226,7 @@ class PrimaryRole:
             return
         if not batch.entries:  # opened only for reads or refusals, so there is nothing to write
             self.open_batch = None
-            self._release_reads(now.boot_us)
+            self._answer_waiting_reads(now.boot_us)
         elif not self.node.is_writing and len(self.flights) < PIPELINED_BATCHES:
             self._seal_batch(now)
 
@@ -234,7 +236,7 @@ class PrimaryRole:
         node = self.node
         node.chain.append(batch)
         self.flights.append(InFlightBatch(batch, now.boot_us, self._open_batch_answers))
-        self._previous_batch_requests = len(self._open_batch_answers)
+        self._last_batch_request_count = len(self._open_batch_answers)
         self.open_batch, self._open_batch_answers = None, []
         node.persist(now.boot_us, (batch,))
         node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
@@ -278,14 +280,14 @@ class PrimaryRole:
 
         Nothing commits until this node has stored the current membership record (`Register`). A witness that loses its
         disk is rebuilt from the servers' copies of that record, and an outdated copy could let a server become primary
-        without the committed events (R10). Replies are released only here and in `_release_reads`.
+        without the committed events (R10). Replies are released only here and in `_answer_waiting_reads`.
         """
         node = self.node
         acked = self._acked_seqs()
         commit_seq = commit_point(node.me, node.chain.durable.seq, self.required_members, acked)
         if commit_seq > node.commit_seq and node.register_is_durable:
             # Measure a slow commit now, while its batch is still in flight (R13).
-            self._schedule_extension(self._stall_duration_us(now.boot_us), now)
+            self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
             node.commit_to(commit_seq)
             node.feed_read_models()
             while self.flights and self.flights[0].batch.last_seq <= commit_seq:
@@ -297,11 +299,11 @@ class PrimaryRole:
             node.chain.evict_committed(commit_seq)
             if not self.opened and commit_seq >= self._first_batch_end_seq:
                 self.opened = True
-        self._release_reads(now.boot_us)
+        self._answer_waiting_reads(now.boot_us)
         self.flush(now)
         self._seek_successor(now)
 
-    def _release_reads(self, now_us: int) -> None:
+    def _answer_waiting_reads(self, now_us: int) -> None:
         if not self.reads or self.reads[0].needs_seq > self.node.commit_seq or not self.may_read(now_us):
             return
         answers: list[ClientAnswer] = []
@@ -485,7 +487,11 @@ class PrimaryRole:
         durable_seq = self.peers[member].durable_seq
         batches_behind = sum(1 for in_flight in self.flights if in_flight.batch.last_seq > durable_seq)
         # Commits wait for a joining backup, so one that is far behind would block every client.
-        if durable_seq < node.commit_seq or batches_behind > JOIN_WINDOW_BATCHES or self._is_late(member, now_us):
+        if (
+            durable_seq < node.commit_seq
+            or batches_behind > JOIN_WINDOW_BATCHES
+            or self._is_ack_overdue(member, now_us)
+        ):
             return
         self.pending = member
         self._join_target_seq = node.chain.head.seq
@@ -505,7 +511,7 @@ class PrimaryRole:
         late_members = {
             peer
             for peer in self.required_members
-            if peer != node.me and (peer in departed_members or self._is_late(peer, now_us))
+            if peer != node.me and (peer in departed_members or self._is_ack_overdue(peer, now_us))
         }
         if late_members:
             # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
@@ -521,7 +527,7 @@ class PrimaryRole:
         self._swap_sent_us = now_us
         node.request_register_swap(node.me, sorted_members(*new_in_sync, node.me))
 
-    def _is_late(self, member: Member, now_us: int) -> bool:
+    def _is_ack_overdue(self, member: Member, now_us: int) -> bool:
         """Return whether a heartbeat or a batch has gone unacknowledged for longer than the `shrink` timeout (R3)."""
         peer = self.peers.get(member) or PeerProgress()
         waiting_since_us = peer.beacon_us
@@ -563,7 +569,7 @@ class PrimaryRole:
         self.heir = self._successor_search_start_us = None
         self.pending = None
         self._timeouts_start_us = now.boot_us
-        self._schedule_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
+        self._schedule_deadline_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
         batch = self._open_empty_batch(now)
         self._record_kernel_event(batch, EpochStarted(node.me.node, in_sync, cause, silence_ms, promote_ms))
@@ -581,7 +587,7 @@ class PrimaryRole:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _has_deadlines(self, now_us: int) -> bool:
-        return self._applications.next_deadline(now_us) is not None
+        return self._application_runner.next_deadline(now_us) is not None
 
     def _step_clock_if_behind(self, now: ClockReading) -> None:
         """Step log time forward if it is behind the wall clock. The step is logged like an outage (R13)."""
@@ -602,7 +608,7 @@ class PrimaryRole:
         stalled_us = now_us - max(stalled_since_us, self._last_extension_at_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
-    def _schedule_extension(self, extension_us: int, now: ClockReading) -> None:
+    def _schedule_deadline_extension(self, extension_us: int, now: ClockReading) -> None:
         """Schedule an extension of all deadlines by `extension_us`, to be recorded before the next expiry (R13)."""
         if extension_us:
             self._pending_extension_us += extension_us
@@ -626,7 +632,7 @@ class PrimaryRole:
         node.out.append(EmitBeacon(Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)))
 
     def _is_expiry_due(self, now: ClockReading) -> bool:
-        deadline = self._applications.next_deadline(now.boot_us)
+        deadline = self._application_runner.next_deadline(now.boot_us)
         return deadline is not None and deadline <= self._log_time_us(now) and self._may_open_timer_batch(now.boot_us)
 
     def _may_open_timer_batch(self, now_us: int) -> bool:
@@ -648,7 +654,7 @@ class PrimaryRole:
         if now.boot_us >= self._next_beacon_us:
             self._emit_beacon(now)
         self._request_in_sync_change(now.boot_us)
-        self._release_reads(now.boot_us)
+        self._answer_waiting_reads(now.boot_us)
         # An idle primary opens no batch, which would otherwise advance log time and store the commit point.
         if not self.flights and self.open_batch is None:
             self.node.advance_log_time(self._log_time_us(now))
@@ -661,13 +667,13 @@ class PrimaryRole:
         deadlines are postponed by the length of the pause (R13).
         """
         if now.boot_us - self._last_tick_us > self.node.timing.stall_us:
-            self._schedule_extension(self._stall_duration_us(now.boot_us), now)
+            self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
             self._timeouts_start_us = now.boot_us
         self._last_tick_us = now.boot_us
 
     def next_tick_us(self, now_us: int) -> int:
         """Return when `tick` must next be called, in µs since boot."""
-        deadline = self._applications.next_deadline(now_us)
+        deadline = self._application_runner.next_deadline(now_us)
         if deadline is None or not self._may_open_timer_batch(now_us):
             return self._next_beacon_us
         return min(self._next_beacon_us, max(now_us, self.clock.to_boot_us(deadline)))

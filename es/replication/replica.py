@@ -259,7 +259,7 @@ class Replica:
         """Handle the completion of all requested disk writes (`PersistWrite`) up to number `serial`."""
         self.node.mark_durable(serial)
         if self.role is Role.PROMISING and serial >= self._promise_write_serial:
-            self._start_claim("the promise is durable", now)
+            self._start_primary_claim("the promise is durable", now)
         try:
             if self.leading is not None:
                 self.leading.on_persisted(now)
@@ -286,7 +286,7 @@ class Replica:
             self.leading.start_handover(now)
         elif backup_role is not None and backup_role.primary is not None and ends:
             self._leave_deadline_us = now.boot_us + node.timing.grace_us
-            self._send_leaving(backup_role.primary)
+            self._send_leave_notice(backup_role.primary)
         return self._take_effects()
 
     def has_left(self, now: ClockReading) -> bool:
@@ -358,7 +358,7 @@ class Replica:
             case Leaving():
                 self._on_leaving(message, sender, now)
             case Granted():
-                self._on_granted(message, now)
+                self._on_prevote_granted(message, now)
             case Challenge():
                 self._on_challenge(message)
             case _:
@@ -502,7 +502,7 @@ class Replica:
         self.leading = None
         node.discard_uncommitted_state()
         self.following = self._backup_factory(node, now.boot_us)
-        self._send_leaving(successor)
+        self._send_leave_notice(successor)
 
     def _awaits_successor(self, now: ClockReading) -> bool:
         """Return whether this node has announced a handover in this epoch and is waiting for a successor (R11).
@@ -519,7 +519,7 @@ class Replica:
             return True
         return backup_role.primary_silence_us(now.boot_us) < node.timing.grace_us
 
-    def _send_leaving(self, recipient: str) -> None:
+    def _send_leave_notice(self, recipient: str) -> None:
         node = self.node
         self._leave_announced_epoch = node.epoch
         node.send_to_peer(recipient, Leaving(node.cluster_id, node.epoch, node.me))
@@ -630,10 +630,10 @@ class Replica:
         if node.witness_said_us is None or self._awaits_successor(now):
             return
         if self.role is Role.CLAIMING:
-            self._send_claim(now_us)
+            self._send_primary_claim(now_us)
         elif self.role is Role.FOLLOWING and register.primary == node.me:
             self._promotion_cause, self._primary_silence_us, self._promotion_started_us = "start", 0, now_us
-            self._start_claim("restarted as the registered primary", now)
+            self._start_primary_claim("restarted as the registered primary", now)
         elif self.role is Role.FOLLOWING and backup_role.primary_silence_us(now_us) >= node.timing.grace_us:
             self._send_prevote(now_us)
 
@@ -642,7 +642,7 @@ class Replica:
             self._prevote_sent_us = now_us
             self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
-    def _on_granted(self, grant: Granted, now: ClockReading) -> None:
+    def _on_prevote_granted(self, grant: Granted, now: ClockReading) -> None:
         node, backup_role = self.node, self.following
         is_for_this_claim = grant.member == node.me and grant.epoch == node.epoch and node.witness_said_us is not None
         if self.role is not Role.FOLLOWING or backup_role is None or not is_for_this_claim:
@@ -655,17 +655,17 @@ class Replica:
         self._promotion_cause = "switchover" if backup_role.is_left else "failover"
         self._primary_silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
         if node.promised > node.epoch:  # promised before a restart, so the promise is already durable (R6)
-            self._start_claim("prevote granted for an epoch already promised", now)
+            self._start_primary_claim("prevote granted for an epoch already promised", now)
             return
         self._promise_write_serial = node.promise_epoch(node.epoch + 1, now.boot_us)
         self._change_role("the witness granted the prevote")
 
-    def _start_claim(self, reason: str, now: ClockReading) -> None:
+    def _start_primary_claim(self, reason: str, now: ClockReading) -> None:
         self._change_role(reason)
         self._claim_sent_us = LONG_AGO_US
-        self._send_claim(now.boot_us)
+        self._send_primary_claim(now.boot_us)
 
-    def _send_claim(self, now_us: int) -> None:
+    def _send_primary_claim(self, now_us: int) -> None:
         """Ask the witness to make this node primary, using compare-and-swap.
 
         The request or its reply may be lost, so it is repeated every two heartbeat intervals (`beacon_us`) until the

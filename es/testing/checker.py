@@ -160,10 +160,10 @@ class InvariantChecker:
                 raise InvariantViolation("I5", f"acknowledged seq {seq} is not in the log")
         for name, replica in replicas.items():
             self.on_process_end(name, replica)
-        self._check_time(log)
+        self._check_log_time_rate(log)
         self._check_replayed_state(replicas, log)
 
-    def _check_time(self, log: EventLog) -> None:
+    def _check_log_time_rate(self, log: EventLog) -> None:
         """Check that batch timestamps never advance faster than real time between any two batches (R13).
 
         Two legitimate jumps are subtracted first: logged outages, and the 1 µs by which each timestamp must exceed the

@@ -189,7 +189,7 @@ class SimulatedCluster(SimulatedWorld):
         """
         node = self.nodes[name]
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self.run_on_node, name, call, *arguments)
+            self._postpone_until_resumed(node, self.run_on_node, name, call, *arguments)
             return
         call(node, *arguments)
         if not node.flush_planned:
@@ -200,7 +200,7 @@ class SimulatedCluster(SimulatedWorld):
         if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._flush, node, run_number)
+            self._postpone_until_resumed(node, self._flush, node, run_number)
             return
         node.flush_planned = False
         self._run_effects(node, node.replica.flush(self.clock(node.name)))
@@ -211,7 +211,7 @@ class SimulatedCluster(SimulatedWorld):
     def _deliver(self, name: str, message: Message, sender: str) -> None:
         node = self.nodes[name]
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._deliver, name, message, sender)
+            self._postpone_until_resumed(node, self._deliver, name, message, sender)
             return
         if isinstance(message, Ack | BeaconAck | Fetch) and message.epoch == node.replica.node.epoch:
             node.heard.add(message.member)
@@ -230,7 +230,7 @@ class SimulatedCluster(SimulatedWorld):
             raise InvariantViolation("wire", f"{message} was decoded as {decoded_message}")
         return decoded_message
 
-    def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
+    def _postpone_until_resumed(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call` for when a paused process resumes. Drop it if the process is down."""
         if node.replica is not None:
             self.call_later(node.paused_until_us - self.now_us + self.random_between(0, 200), call, *arguments)
@@ -295,7 +295,7 @@ class SimulatedCluster(SimulatedWorld):
         if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._tick_and_reschedule, node, run_number)
+            self._postpone_until_resumed(node, self._tick_and_reschedule, node, run_number)
             return
         now = self.clock(node.name)
         if now.boot_us >= node.replica.deadline(now):
@@ -353,7 +353,7 @@ class SimulatedCluster(SimulatedWorld):
         if node.lives != run_number:
             return
         if node.replica is None or node.paused_until_us > self.now_us:
-            self._postpone(node, self._notify_persisted, node, run_number, serial)
+            self._postpone_until_resumed(node, self._notify_persisted, node, run_number, serial)
             return
         self._run_effects(node, node.replica.on_persisted(serial, self.clock(node.name)))
 

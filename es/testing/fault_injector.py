@@ -80,25 +80,25 @@ class FaultInjector:
         self._handover_until_us = 0
         self._recent_faults: list[tuple[str, int]] = []
         self._weighted_kinds = [kind for kind, weight in profile.weights for _ in range(weight)]
-        self._injectors: dict[str, Callable[[], int | None]] = {
+        self._injectors_by_kind: dict[str, Callable[[], int | None]] = {
             "crash": self._crash,
-            "power cut": self._power_cut,
+            "power cut": self._inject_power_cut,
             "crash in takeover": self._crash_in_takeover,
             "wipe": self._wipe_disk,
             "pause": self._pause,
             "cut": self._cut_random_link,
-            "one-way cut": self._one_way_cut,
+            "one-way cut": self._inject_one_way_cut,
             "isolate": self._isolate,
-            "witness crash": self._witness_crash,
-            "clock jump": self._clock_jump,
-            "write error": self._write_error,
+            "witness crash": self._inject_witness_crash,
+            "clock jump": self._inject_clock_jump,
+            "write error": self._inject_write_error,
             "damage": self._corrupt_disk,
             "lying disk": self._fake_fsync_then_crash,
             "pause in a turn": self._freeze_mid_iteration,
-            "lost lease": self._lose_lease,
+            "lost lease": self._isolate_primary_with_readers,
             "one stays down": self._keep_node_down,
-            "witness pause": self._witness_pause,
-            SWITCHOVER: self._switchover,
+            "witness pause": self._inject_witness_pause,
+            SWITCHOVER: self._inject_switchover,
             ORDERLY_END: self._shut_down_gracefully,
         }
         self._schedule_fault()
@@ -140,7 +140,7 @@ class FaultInjector:
             return
         if self.cluster.now_us < self._no_faults_until_us:
             return
-        effect_us = self._injectors[kind]()
+        effect_us = self._injectors_by_kind[kind]()
         if effect_us is not None:
             self.cluster.add_trace_line(f"that was fault {self._fault_number}: {kind}")
             self.struck.append(self._fault_number)
@@ -202,7 +202,7 @@ class FaultInjector:
         else:
             self.cluster.call_later(LOOK_EVERY_US, self._crash_when_promoting, successor, down_us, until_us)
 
-    def _power_cut(self) -> int | None:
+    def _inject_power_cut(self) -> int | None:
         """Crash both servers at the same instant and restart them in random order."""
         running_nodes = [name for name, node in self.cluster.nodes.items() if node.replica is not None]
         return max((self._crash_and_restart(name, self._random_downtime_us()) for name in running_nodes), default=None)
@@ -230,7 +230,7 @@ class FaultInjector:
         self.cluster.freeze(self._pick_node(), duration_us, ready_sources)
         return duration_us
 
-    def _witness_pause(self) -> int | None:
+    def _inject_witness_pause(self) -> int | None:
         """Pause the witness, which keeps its state and replies late."""
         duration_us = self._random_us(self.profile.pause_ms_max)
         self.cluster.pause_witness(duration_us)
@@ -240,7 +240,7 @@ class FaultInjector:
         first, second = self._fault_random.sample(["a", "b", WITNESS], 2)
         return self._cut_links([(first, second), (second, first)])
 
-    def _one_way_cut(self) -> int | None:
+    def _inject_one_way_cut(self) -> int | None:
         first, second = self._fault_random.sample(["a", "b", WITNESS], 2)
         return self._cut_links([(first, second)])
 
@@ -254,13 +254,13 @@ class FaultInjector:
         self.cluster.cut(links, duration_us)
         return duration_us
 
-    def _witness_crash(self) -> int | None:
+    def _inject_witness_crash(self) -> int | None:
         down_us = self._random_downtime_us()
         crash = self._fault_random.choice((self.cluster.crash_witness, self.cluster.crash_witness_during_save))
         crash(down_us)
         return down_us
 
-    def _clock_jump(self) -> int | None:
+    def _inject_clock_jump(self) -> int | None:
         """Move the wall clock of one machine or of all machines."""
         by_us = self._fault_random.choice((-1, 1)) * self._fault_random.randint(2_000, 3_600_000) * 1000
         self.cluster.jump_clock(by_us, self._fault_random.choice((None, "a", "b", WITNESS)))
@@ -268,7 +268,7 @@ class FaultInjector:
 
     # -- switchover and graceful shutdown
 
-    def _switchover(self) -> int | None:
+    def _inject_switchover(self) -> int | None:
         primaries = self.cluster.serving_primaries()
         if not primaries:
             return None
@@ -292,7 +292,7 @@ class FaultInjector:
 
     # -- leases
 
-    def _lose_lease(self) -> int | None:
+    def _isolate_primary_with_readers(self) -> int | None:
         """Isolate the primary from everyone but readers, so that only its lease prevents stale reads (R7).
 
         Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
@@ -370,7 +370,7 @@ class FaultInjector:
 
     # -- disks
 
-    def _write_error(self) -> int | None:
+    def _inject_write_error(self) -> int | None:
         """Fail one write, or all writes for a while (a full disk). The process exits and is restarted repeatedly."""
         name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
@@ -426,7 +426,7 @@ class FaultInjector:
         """
         cluster = self.cluster
         primaries = cluster.serving_primaries()
-        if len(primaries) != 1 or not self._is_healthy() or not self._is_following(PEER[primaries[0]]):
+        if len(primaries) != 1 or not self._is_healthy() or not self._is_following_primary(PEER[primaries[0]]):
             return None
         if cluster.now_us < self._handover_until_us:
             return None
@@ -455,7 +455,7 @@ class FaultInjector:
         if not self.stopped:
             self.cluster.faults = self.profile
 
-    def _is_following(self, name: str) -> bool:
+    def _is_following_primary(self, name: str) -> bool:
         """Return whether a node has recently heard from its primary and is not trying to take over."""
         cluster = self.cluster
         replica = cluster.nodes[name].replica

@@ -118,9 +118,9 @@ class FaultyCluster(SimulatedCluster):
         faults: FaultProfile,
         servers: Sequence[str] = tuple(PEER),
     ) -> None:
-        self._frozen_iterations: dict[str, FrozenLoopIteration] = {}
-        self._resuming_iterations: dict[str, FrozenLoopIteration] = {}
-        self._crash_while_saving_down_us: int | None = None
+        self._frozen_loop_by_node: dict[str, FrozenLoopIteration] = {}
+        self._resuming_loop_by_node: dict[str, FrozenLoopIteration] = {}
+        self._witness_crash_downtime_us: int | None = None
         self._witness_resumes_us = 0
         self.is_witness_empty = False
         """Whether the witness's disk has no register. `register` is then the last one on its previous disk."""
@@ -253,18 +253,18 @@ class FaultyCluster(SimulatedCluster):
         `ready` is taken from `SOURCES` and must not be empty, because the loop would otherwise still be polling.
         """
         assert ready
-        self._frozen_iterations[name] = FrozenLoopIteration(
+        self._frozen_loop_by_node[name] = FrozenLoopIteration(
             self.now_us, self.clock(name), self.now_us + duration_us, ready
         )
         self.pause(name, duration_us)
         self.add_trace_line(f"{name} has yet to drain {', '.join(ready)}")
 
     def clock(self, process: str) -> ClockReading:
-        iteration = self._resuming_iterations.get(process)
+        iteration = self._resuming_loop_by_node.get(process)
         return super().clock(process) if iteration is None else iteration.reading
 
     def clock_read_at_us(self, process: str) -> int:
-        iteration = self._resuming_iterations.get(process)
+        iteration = self._resuming_loop_by_node.get(process)
         return super().clock_read_at_us(process) if iteration is None else iteration.read_us
 
     def run_on_node(self, name: str, call: Callable[..., None], *arguments: Any) -> None:
@@ -281,15 +281,15 @@ class FaultyCluster(SimulatedCluster):
 
     def _handle_input(self, source: str, name: str, call: Callable[..., None], *arguments: Any) -> None:
         """Run `call`, using the clock reading from before a freeze if that still applies to `source`."""
-        iteration = self._frozen_iterations.get(name)
+        iteration = self._frozen_loop_by_node.get(name)
         if (
             iteration is not None
             and self._is_resuming(name, iteration)
             and iteration.uses_stale_clock(source, self.now_us)
         ):
-            self._resuming_iterations[name] = iteration
+            self._resuming_loop_by_node[name] = iteration
             call(*arguments)
-            del self._resuming_iterations[name]
+            del self._resuming_loop_by_node[name]
         else:
             self._refresh_clock(name)
             call(*arguments)
@@ -304,9 +304,9 @@ class FaultyCluster(SimulatedCluster):
 
     def _refresh_clock(self, name: str) -> None:
         """Discard the clock reading from before a freeze once the process has resumed."""
-        iteration = self._frozen_iterations.get(name)
+        iteration = self._frozen_loop_by_node.get(name)
         if iteration is not None and iteration.thaws_us <= self.now_us:
-            del self._frozen_iterations[name]
+            del self._frozen_loop_by_node[name]
 
     def _is_resuming(self, name: str, iteration: FrozenLoopIteration) -> bool:
         """Return whether a resumed process is still in the loop iteration in which it was frozen.
@@ -314,19 +314,19 @@ class FaultyCluster(SimulatedCluster):
         Discard the record of that iteration once it is over.
         """
         if self.now_us >= iteration.thaws_us + TURN_US:
-            del self._frozen_iterations[name]
+            del self._frozen_loop_by_node[name]
             return False
         return iteration.thaws_us <= self.now_us and self.nodes[name].paused_until_us == iteration.thaws_us
 
-    def _frozen_iteration_of(self, name: str) -> FrozenLoopIteration | None:
+    def _find_frozen_loop(self, name: str) -> FrozenLoopIteration | None:
         """Return the loop iteration in which the process froze, or None if it has since crashed or paused again."""
-        iteration = self._frozen_iterations.get(name)
+        iteration = self._frozen_loop_by_node.get(name)
         return iteration if iteration is not None and self.nodes[name].paused_until_us == iteration.thaws_us else None
 
-    def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
-        iteration = self._frozen_iteration_of(node.name)
+    def _postpone_until_resumed(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
+        iteration = self._find_frozen_loop(node.name)
         if node.replica is None or iteration is None:
-            super()._postpone(node, call, *arguments)
+            super()._postpone_until_resumed(node, call, *arguments)
         else:
             self.call_later(
                 iteration.thaws_us - self.now_us + self._resume_delay_us(iteration, call, arguments), call, *arguments
@@ -363,13 +363,13 @@ class FaultyCluster(SimulatedCluster):
 
     def crash_witness_during_save(self, down_us: int) -> None:
         """Crash the witness during its next disk write, before it replies. The write may or may not survive."""
-        self._crash_while_saving_down_us = down_us
+        self._witness_crash_downtime_us = down_us
 
     def _start_register_write(
         self, register: Register, remaining_effects: Sequence[WitnessEffect]
     ) -> PendingRegisterWrite:
         pending_write = super()._start_register_write(register, remaining_effects)
-        if self._crash_while_saving_down_us is not None:
+        if self._witness_crash_downtime_us is not None:
             self.call_later(
                 self._witness_random.randint(0, pending_write.until_us - self.now_us),
                 self._crash_if_still_saving,
@@ -378,8 +378,8 @@ class FaultyCluster(SimulatedCluster):
         return pending_write
 
     def _crash_if_still_saving(self, pending_write: PendingRegisterWrite) -> None:
-        if self._pending_register_write is pending_write and self._crash_while_saving_down_us is not None:
-            down_us, self._crash_while_saving_down_us = self._crash_while_saving_down_us, None
+        if self._pending_register_write is pending_write and self._witness_crash_downtime_us is not None:
+            down_us, self._witness_crash_downtime_us = self._witness_crash_downtime_us, None
             self.crash_witness(down_us)
 
     def restart_witness(self) -> None:
@@ -428,7 +428,7 @@ class FaultyCluster(SimulatedCluster):
             call == self._deliver_to_witness
             and isinstance(message := arguments[1], CompareAndSwap)
             and message.member.node == name
-            for _, _, call, arguments in self._events
+            for _, _, call, arguments in self._scheduled_calls
         )
 
     def is_saving_swap_of(self, name: str) -> bool:
@@ -468,7 +468,7 @@ class FaultyCluster(SimulatedCluster):
         self.cuts.clear()
         self._nodes_kept_down.clear()
         self._read_only_until_us.clear()
-        self._crash_while_saving_down_us = None
+        self._witness_crash_downtime_us = None
         if self.is_witness_empty and any(node.log.record(REGISTER) for node in self.nodes.values()):
             # An empty witness would wait for ever, so it gets its previous disk back.
             self.witness, self._pending_register_write, self.is_witness_empty = None, None, False

@@ -356,13 +356,19 @@ def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
     """Change links, or hold back or forge messages. Return False for any other command."""
     match words:
         case ["cut", first, "->", second]:
-            cluster.cut([(_address(first), _address(second))], FOREVER_US)
+            cluster.cut([(_resolve_process_name(first), _resolve_process_name(second))], FOREVER_US)
         case ["cut", first, second]:
-            cluster.cut([(_address(first), _address(second)), (_address(second), _address(first))], FOREVER_US)
+            cluster.cut(
+                [
+                    (_resolve_process_name(first), _resolve_process_name(second)),
+                    (_resolve_process_name(second), _resolve_process_name(first)),
+                ],
+                FOREVER_US,
+            )
         case ["mend"]:
             cluster.cuts.clear()
         case ["hold", kind, sender, "->", receiver]:
-            cluster.holding.add((kind, _address(sender), _address(receiver)))
+            cluster.holding.add((kind, _resolve_process_name(sender), _resolve_process_name(receiver)))
         case ["release", kind]:
             cluster.release(kind)
         case ["drop", kind]:
@@ -376,5 +382,5 @@ def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
     return True
 
 
-def _address(name: str) -> str:
+def _resolve_process_name(name: str) -> str:
     return WITNESS if name == "w" else name

@@ -78,7 +78,7 @@ class SimulatedWorld:
         self.counts: Counter[str] = Counter()
         self.trace: list[str] | None = None
         self.cuts: Counter[tuple[str, str]] = Counter()
-        self._events: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
+        self._scheduled_calls: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
         self._event_counter = 0
 
     # -- time
@@ -86,12 +86,12 @@ class SimulatedWorld:
     def call_later(self, delay_us: int, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call(*arguments)` to run after `delay_us`."""
         self._event_counter += 1
-        heappush(self._events, (self.now_us + delay_us, self._event_counter, call, arguments))
+        heappush(self._scheduled_calls, (self.now_us + delay_us, self._event_counter, call, arguments))
 
     def run_for(self, duration_us: int) -> None:
         """Advance virtual time by `duration_us`, running the events that fall due."""
         until_us = self.now_us + duration_us
-        events = self._events
+        events = self._scheduled_calls
         while events and events[0][0] <= until_us:
             self.now_us, _, call, arguments = heappop(events)
             call(*arguments)
@@ -155,7 +155,7 @@ class SimulatedWorld:
         if next_random() < faults.slow:
             delay_us += self.random_between(1, faults.slow_ms_max) * 1000
         self._event_counter += 1
-        heappush(self._events, (self.now_us + delay_us, self._event_counter, deliver, (receiver, *arguments)))
+        heappush(self._scheduled_calls, (self.now_us + delay_us, self._event_counter, deliver, (receiver, *arguments)))
         if next_random() < faults.duplication:
             self.counts["duplicated"] += 1
             self.call_later(delay_us + self.random_between(0, 50_000), deliver, receiver, *arguments)

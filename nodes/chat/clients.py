@@ -100,7 +100,7 @@ class MessageSender:
         text = text.replace("\r\n", "\n").strip()
         if fault := wire.text_error(text):
             raise RequestFailed(wire.INVALID, fault)
-        async with self._holding_group_lock(group) as number:
+        async with self._hold_group_lock(group) as number:
             message = NumberedMessage(group, number, text, time.time_ns() // 1_000)
             try:
                 return await self._store_and_publish(message)
@@ -110,7 +110,7 @@ class MessageSender:
     async def send_again(self, message: NumberedMessage) -> int:
         """Retry the message of a DeliveryUnknown error. Return and raise as `send` does."""
         try:
-            async with self._holding_group_lock(message.group):
+            async with self._hold_group_lock(message.group):
                 return await self._store_and_publish(message)
         except RequestFailed as error:
             raise _as_delivery_error(message, error) from None
@@ -123,7 +123,7 @@ class MessageSender:
         return screens
 
     @asynccontextmanager
-    async def _holding_group_lock(self, group: str) -> AsyncIterator[int]:
+    async def _hold_group_lock(self, group: str) -> AsyncIterator[int]:
         """Hold the group's write lock during the block, and yield its number, which becomes the message's number."""
         async with self._send_lock:
             number: int = (await self._rpc_client.ask(LOCKS, Lock(group), HELD_WITHIN_S))["number"]
@@ -160,7 +160,7 @@ class SubscriberClient:
     """A client's subscription to groups. It renews its lease with the chat server every RENEW_S."""
 
     def __init__(self, config: ClusterConfig, who: Principal, sockets: Sockets, on_event: OnEvent) -> None:
-        self.caller = RpcClient(config, who, sockets, self._on_push)
+        self.caller = RpcClient(config, who, sockets, self._on_pushed_event)
         self.shown: dict[str, int] = {}
         """Number of the last message shown, by group. It is sent at login to find out which messages were missed."""
 
@@ -232,7 +232,7 @@ class SubscriberClient:
         self._on_event(ChatEvent("BACK", {}))
         return True
 
-    def _on_push(self, fields: Said, number: int) -> None:
+    def _on_pushed_event(self, fields: Said, number: int) -> None:
         self._received_number = number
         if self._received_number - self._acknowledged_number >= READ_MAX:
             self._ack_due.set()

@@ -49,7 +49,7 @@ class LockService(ChatService):
     def __init__(self, around: ServiceContext) -> None:
         self._service_context = around
         self._send_reply = around.reception.answer
-        self._locks: LockTable[IncomingRequest] = LockTable()
+        self._lock_table: LockTable[IncomingRequest] = LockTable()
         self._run_id = secrets.token_hex(8)
         self._next_confirmation_us = self._next_registration_us = 0
         for server in around.config.servers:
@@ -59,42 +59,42 @@ class LockService(ChatService):
     def on_request(self, asked: IncomingRequest, now: ClockReading) -> None:
         match asked.request:
             case Lock(group):
-                answer = self._locks.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
+                answer = self._lock_table.lock(group, asked.who, asked.transaction_id, asked, now.boot_us)
                 if answer is not None:
                     self._reply(answer)
             case Hold(group, number):
-                self._send_reply(asked, self._locks.renew_lease(group, asked.who, number, now.boot_us))
+                self._send_reply(asked, self._lock_table.renew_lease(group, asked.who, number, now.boot_us))
             case _:
-                self._send_reply(asked, self._locks.unlock(asked.request.group, asked.who, asked.request.number))
+                self._send_reply(asked, self._lock_table.unlock(asked.request.group, asked.who, asked.request.number))
 
     def on_turn(self, now: ClockReading) -> None:
         """Answer waiting lock requests, obtain or confirm this service's epoch, and register with the name service."""
-        for answer in self._locks.tick(now.boot_us):
+        for answer in self._lock_table.tick(now.boot_us):
             self._reply(answer)
         if now.boot_us >= self._next_confirmation_us:
             self._next_confirmation_us = now.boot_us + CONFIRM_US
-            request = Confirm() if self._locks.epoch else BeginEpoch(self._run_id)
+            request = Confirm() if self._lock_table.epoch else BeginEpoch(self._run_id)
             for server in self._service_context.config.servers:
                 self._service_context.lines.send_request(principals.server(server.name), request, now)
-        if self._locks.epoch and now.boot_us >= self._next_registration_us:
+        if self._lock_table.epoch and now.boot_us >= self._next_registration_us:
             self._next_registration_us = now.boot_us + REGISTER_US
             self._service_context.lines.send_request(
-                BINDER, Register(self._service_context.own.endpoint, self._locks.epoch), now
+                BINDER, Register(self._service_context.own.endpoint, self._lock_table.epoch), now
             )
 
     def deadline(self) -> int:
-        waiting_us = self._locks.deadline()
+        waiting_us = self._lock_table.deadline()
         return self._next_confirmation_us if waiting_us is None else min(waiting_us, self._next_confirmation_us)
 
     def gauge_values(self) -> Mapping[str, int]:
-        return {"lock_epoch": self._locks.epoch, "locks_held": len(self._locks.held)}
+        return {"lock_epoch": self._lock_table.epoch, "locks_held": len(self._lock_table.held)}
 
     def metrics(self) -> Iterator[Metric]:
         requests = CounterMetricFamily(
             "chat_locks", "Lock requests, by code: OK (granted) or BUSY (refused).", labels=["code"]
         )
-        requests.add_metric([OK], self._locks.given)
-        requests.add_metric([BUSY], self._locks.refused)
+        requests.add_metric([OK], self._lock_table.given)
+        requests.add_metric([BUSY], self._lock_table.refused)
         yield requests
 
     def _reply(self, answer: LockAnswer[IncomingRequest]) -> None:
@@ -108,12 +108,12 @@ class LockService(ChatService):
         epoch = reply.get("epoch")
         if reply.get("code") != OK or not isinstance(epoch, int):
             return
-        if not self._locks.epoch:
-            self._locks.begin_epoch(epoch, now.boot_us)
+        if not self._lock_table.epoch:
+            self._lock_table.begin_epoch(epoch, now.boot_us)
             logger().info("lock service obtained its epoch", epoch=epoch)
-        if epoch > self._locks.epoch:
+        if epoch > self._lock_table.epoch:
             raise LockServiceReplaced(f"{self._service_context.own.name} was replaced by a newer lock service")
-        self._locks.confirm_epoch(request_sent_us(reply))
+        self._lock_table.confirm_epoch(request_sent_us(reply))
 
     def _on_name_service_reply(self, reply: Mapping[str, Any], now: ClockReading) -> None:
         if reply.get("code") == OVERTAKEN:

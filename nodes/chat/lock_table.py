@@ -60,8 +60,8 @@ class LockTable(Generic[W]):
         """Current locks by group."""
 
         self._queued_requests: dict[_LockOwner, _LockRequest[W]] = {}
-        self._grants_from_us = 0
-        self._confirmed_us = -CONFIRMED_US
+        self._earliest_grant_us = 0
+        self._epoch_confirmed_us = -CONFIRMED_US
 
     def begin_epoch(self, epoch: int, now_us: int) -> None:
         """Set this lock service's epoch (its generation number).
@@ -69,15 +69,15 @@ class LockTable(Generic[W]):
         After epoch 1, wait SUCCESSION_US before granting locks, so that those of the previous service have expired.
         """
         self.epoch = epoch
-        self._grants_from_us = now_us + (SUCCESSION_US if epoch > 1 else 0)
+        self._earliest_grant_us = now_us + (SUCCESSION_US if epoch > 1 else 0)
 
     def confirm_epoch(self, asked_us: int) -> None:
         """Record the chat server's confirmation, requested at `asked_us`, that no newer lock service has started."""
-        self._confirmed_us = max(self._confirmed_us, asked_us)
+        self._epoch_confirmed_us = max(self._epoch_confirmed_us, asked_us)
 
     def can_grant(self, now_us: int) -> bool:
         """Return whether locks can be granted now."""
-        return self.epoch > 0 and now_us >= self._grants_from_us and now_us - self._confirmed_us < CONFIRMED_US
+        return self.epoch > 0 and now_us >= self._earliest_grant_us and now_us - self._epoch_confirmed_us < CONFIRMED_US
 
     def lock(self, group: str, who: Principal, transaction_id: str, waiter: W, now_us: int) -> LockAnswer[W] | None:
         """Request a group's lock. Return the reply, or None if the request is queued and `tick` will answer it."""

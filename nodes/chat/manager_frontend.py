@@ -53,7 +53,7 @@ class ManagerFrontend(ApplicationFrontend):
     """Handle client requests in a chat server process. Clients are served only while the server is the primary."""
 
     def __init__(self, config: ClusterConfig, own: ServerConfig, runtime: FrontendContext) -> None:
-        self._server = own
+        self._server_config = own
         self._replica = runtime.replica
         node = runtime.replica.node
         # the snapshot's state; no later events are applied yet
@@ -69,7 +69,7 @@ class ManagerFrontend(ApplicationFrontend):
                 store, config.service_config(f"{STORE}-{store.name}").endpoint, partial(self._on_recent_numbers, store)
             )
         self._primary_role: PrimaryRole | None = None
-        self._next_registration_us = self._next_load_us = 0
+        self._next_registration_us = self._next_numbers_load_us = 0
         self.metrics = (SubscriptionMetrics(self._subscription_hub),)
         self._subscription_hub.apply_batches(
             batch for batch in node.chain.batches_after(node.fold.seq) if batch.last_seq <= node.fed_seq
@@ -92,7 +92,7 @@ class ManagerFrontend(ApplicationFrontend):
             if not self._replica.active:
                 self._validator.answer(incoming_request, NOT_ACTIVE)
                 continue
-            self._check_role(now)
+            self._reset_on_role_change(now)
             self._handle_request(incoming_request, now)
 
     def _handle_request(self, incoming_request: IncomingRequest, now: ClockReading) -> None:
@@ -127,7 +127,7 @@ class ManagerFrontend(ApplicationFrontend):
                 screens = hub.publish(principal, request, now)
                 answer(incoming_request, UNKNOWN_GROUP if screens is None else OK, screens=screens)
             case ShowGroup(group):
-                self._show_group(incoming_request, group)
+                self._reply_with_group_members(incoming_request, group)
             case ShowUser(user):
                 groups = hub.registry.users.get(user)
                 answer(incoming_request, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
@@ -149,7 +149,7 @@ class ManagerFrontend(ApplicationFrontend):
         groups = sorted(self._subscription_hub.screens[incoming_request.session].topics) if code == OK else ()
         self._validator.answer(incoming_request, code, groups=groups)
 
-    def _show_group(self, incoming_request: IncomingRequest, group: str) -> None:
+    def _reply_with_group_members(self, incoming_request: IncomingRequest, group: str) -> None:
         """Reply with a group's members and online users. Users can only see groups that they belong to."""
         members = self._subscription_hub.registry.groups.get(group)
         if members is None or (incoming_request.who.kind == "user" and incoming_request.who.name not in members):
@@ -186,11 +186,11 @@ class ManagerFrontend(ApplicationFrontend):
     def on_turn(self, now: ClockReading) -> None:
         """Load recent message numbers, expire subscriptions, deliver events and register with the name service."""
         self._peer_connections.tick(now)
-        self._check_role(now)
+        self._reset_on_role_change(now)
         if not self._replica.active:
             return
-        if now.boot_us >= self._next_load_us:
-            self._next_load_us = now.boot_us + LOAD_US
+        if now.boot_us >= self._next_numbers_load_us:
+            self._next_numbers_load_us = now.boot_us + LOAD_US
             for store in filter(self._subscription_hub.needs_numbers_from, self._store_principals):
                 self._peer_connections.send_request(store, Recent(), now)
         self._subscription_hub.tick(now.boot_us)
@@ -199,16 +199,16 @@ class ManagerFrontend(ApplicationFrontend):
         if now.boot_us >= self._next_registration_us:
             self._next_registration_us = now.boot_us + REGISTER_US
             self._peer_connections.send_request(
-                BINDER, Register(self._server.requests, self._replica.node.epoch, self._server.http), now
+                BINDER, Register(self._server_config.requests, self._replica.node.epoch, self._server_config.http), now
             )
 
-    def _check_role(self, now: ClockReading) -> None:
+    def _reset_on_role_change(self, now: ClockReading) -> None:
         """Drop all subscriptions whenever this server becomes or stops being the primary."""
         primary_role = self._replica.leading if self._replica.active else None
         if primary_role is not self._primary_role:
             self._primary_role = primary_role
             self._subscription_hub.start_as_primary(now.boot_us)
-            self._next_registration_us = self._next_load_us = 0
+            self._next_registration_us = self._next_numbers_load_us = 0
 
     def _on_recent_numbers(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Load a message store's reply, which lists the numbers of each group's most recent messages."""

@@ -16,7 +16,7 @@ from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
-from nodes.transport.sockets import Context, Socket, request_dealer, send_parts
+from nodes.transport.sockets import Context, Socket, connect_request_dealer, send_parts
 
 UNHEARD_MAX: Final = 64
 """Queue limit of a connection, in messages. Requests are periodic, so lost ones are sent again."""
@@ -43,13 +43,13 @@ class PeerConnections:
         self._security = security_of(config, own)
         self._loop, self._context = loop, context
         self._reconnector = Reconnector(loop, context)
-        self._peers: dict[Principal, tuple[str, OnAnswer]] = {}
+        self._endpoint_and_handler_by_peer: dict[Principal, tuple[str, OnAnswer]] = {}
         self._sockets: dict[Principal, Socket] = {}
-        self._next_refresh_us = 0
+        self._next_key_refresh_us = 0
 
     def connect_to(self, peer: Principal, endpoint: str, on_answer: OnAnswer) -> None:
         """Connect to another process and pass its replies to `on_answer`."""
-        self._peers[peer] = endpoint, on_answer
+        self._endpoint_and_handler_by_peer[peer] = endpoint, on_answer
         self._open(peer)
 
     def send_request(self, peer: Principal, request: Any, now: ClockReading) -> None:
@@ -59,16 +59,16 @@ class PeerConnections:
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `tick` is next due."""
-        return self._next_refresh_us
+        return self._next_key_refresh_us
 
     def tick(self, now: ClockReading) -> None:
         """Reconnect lost connections, and reopen all of them if a key has changed."""
-        if now.boot_us < self._next_refresh_us:
+        if now.boot_us < self._next_key_refresh_us:
             return
-        self._next_refresh_us = now.boot_us + REFRESH_US
+        self._next_key_refresh_us = now.boot_us + REFRESH_US
         self._reconnector.tick(now)
         if isinstance(self._security, CurveSecurity) and self._security.refresh().must_reopen:
-            for peer in self._peers:
+            for peer in self._endpoint_and_handler_by_peer:
                 self._disconnect(peer)
                 self._open(peer)
 
@@ -77,8 +77,8 @@ class PeerConnections:
             self._disconnect(peer)
 
     def _open(self, peer: Principal) -> None:
-        endpoint, on_answer = self._peers[peer]
-        socket = request_dealer(self._context, endpoint, peer, self._security, UNHEARD_MAX)
+        endpoint, on_answer = self._endpoint_and_handler_by_peer[peer]
+        socket = connect_request_dealer(self._context, endpoint, peer, self._security, UNHEARD_MAX)
         self._sockets[peer] = socket
         self._loop.register(socket, partial(self._on_readable, socket, on_answer))
         self._reconnector.watch_socket(socket)

@@ -29,7 +29,7 @@ from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal, principal
 from nodes.process.loop import drain
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Socket, context, request_dealer, send_parts
+from nodes.transport.sockets import Context, Socket, connect_request_dealer, context, send_parts
 
 RETRY_AFTER_S: Final = 0.5
 """Timeout of one attempt, after which the service is looked up again and the request is resent."""
@@ -108,12 +108,12 @@ class RpcClient:
     ) -> None:
         """Load the keys of `who`. Raises KeysError."""
         self.who = who
-        allow_list = _known_keys(config.keys)
+        allow_list = _shared_allow_list(config.keys)
         allow_list.refresh()
         self._security = security_of(config, who, allow_list)
         self._sockets = sockets
         self._on_event = on_event
-        self._addresses = {"binder": _ServiceEndpoint(BINDER, config.service_config("binder").endpoint)}
+        self._endpoints_by_service = {"binder": _ServiceEndpoint(BINDER, config.service_config("binder").endpoint)}
         self._connections: dict[str, _Connection] = {}
         self._run_id = secrets.token_hex(6)
         self._request_numbers = count(1)
@@ -146,10 +146,10 @@ class RpcClient:
         """Return the names of all groups. Raises RequestFailed."""
         await self._get_connection(MANAGER)
         for _ in range(2):
-            if (endpoint := self._addresses.get(MANAGER)) is not None:
+            if (endpoint := self._endpoints_by_service.get(MANAGER)) is not None:
                 with suppress(OSError, HTTPException, ValueError):
                     return await asyncio.to_thread(_get_groups, endpoint.http)
-            await self._look_up(MANAGER)
+            await self._refresh_service_addresses(MANAGER)
         raise RequestFailed(UNREACHABLE, f"no response from chat service {MANAGER!r}; check that the chat is running")
 
     async def close(self) -> None:
@@ -168,33 +168,33 @@ class RpcClient:
             return {}
         answer = await connection.ask(wire.encode_request(request, transaction_id), transaction_id)
         if not answer or answer.get("code") == NOT_ACTIVE:
-            await self._look_up(service)
+            await self._refresh_service_addresses(service)
         return answer
 
     async def _get_connection(self, service: str) -> _Connection | None:
-        if service not in self._addresses:
-            await self._look_up(service)
-        endpoint = self._addresses.get(service)
+        if service not in self._endpoints_by_service:
+            await self._refresh_service_addresses(service)
+        endpoint = self._endpoints_by_service.get(service)
         connection = self._connections.get(service)
         if connection is not None and connection.place != endpoint:
             connection.close()
             connection = None
         if connection is None and endpoint is not None:
-            socket = request_dealer(self._sockets, endpoint.endpoint, endpoint.who, self._security)
+            socket = connect_request_dealer(self._sockets, endpoint.endpoint, endpoint.who, self._security)
             connection = self._connections[service] = _Connection(endpoint, socket, self._on_event)
         return connection
 
-    async def _look_up(self, service: str) -> None:
+    async def _refresh_service_addresses(self, service: str) -> None:
         """Refresh the service addresses from the name service."""
         if service == "binder":
             return
         answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._request_numbers)}")
         for name, (owner, *addresses) in answer.get("services", {}).items():
-            self._addresses[name] = _ServiceEndpoint(principal(owner, KINDS), *addresses)
+            self._endpoints_by_service[name] = _ServiceEndpoint(principal(owner, KINDS), *addresses)
 
 
 @lru_cache(maxsize=4)
-def _known_keys(directory: Path) -> AllowListWatcher:
+def _shared_allow_list(directory: Path) -> AllowListWatcher:
     """Return the public key list shared by all clients in this process; reading 1,000 keys takes half a second."""
     return AllowListWatcher(directory)
 

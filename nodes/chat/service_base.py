@@ -109,7 +109,7 @@ class ServiceRunner(Collector):
 
     def _open(self) -> None:
         name, endpoint, loop = self._service.door, self._service_context.own.endpoint, self._service_context.loop
-        router = sockets.request_router(self._context, endpoint, self._authenticator.security, name)
+        router = sockets.bind_request_router(self._context, endpoint, self._authenticator.security, name)
         self.doors.append(Listener(name, router, self._authenticator, loop, self._context, self._on_ready))
 
     def _on_ready(self, now: ClockReading) -> None:

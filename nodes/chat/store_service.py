@@ -57,7 +57,7 @@ class StoreService(ChatService):
         for part in around.config.parts:
             peer = principals.service_principal(part.name)
             if peer in self._peers:
-                around.lines.connect_to(peer, part.endpoint, partial(self._on_copied, peer))
+                around.lines.connect_to(peer, part.endpoint, partial(self._on_peer_page, peer))
         around.lines.connect_to(BINDER, around.config.service_config("binder").endpoint, ignore_reply)
         self._next_copy_us = 0
 
@@ -131,7 +131,7 @@ class StoreService(ChatService):
             incoming_request, OK, store=self._database.file, records=records, last=page.last, is_all=page.is_all
         )
 
-    def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
+    def _on_peer_page(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Save a page of messages from another store, and request the next page if there is one."""
         if reply.get("code") != OK or not reply["records"]:
             return

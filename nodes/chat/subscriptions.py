@@ -205,7 +205,7 @@ class SubscriptionHub(Generic[S]):
         self._delayed_messages.add((message.group, message.number))
         return True
 
-    def _end_delay(self) -> None:
+    def _end_failover_delay(self) -> None:
         """End the message delay that follows a failover, and tell each client which messages it missed.
 
         Delayed messages do not count as missed.
@@ -215,7 +215,7 @@ class SubscriptionHub(Generic[S]):
             self._recent_numbers.remove(group, number)
         self._delayed_messages.clear()
         for screen in self.screens.values():
-            self._send_missed(screen)
+            self._send_missed_numbers(screen)
 
     # -- subscriptions
 
@@ -240,7 +240,7 @@ class SubscriptionHub(Generic[S]):
         was_here = who in self.people
         self._add_client(who, session, encoding, now_us, groups, shown, counts=counts)
         if not was_here and not (again and now_us < self._settling_ends_us):
-            self._notify({"tipo": "HERE", "user": who.name}, groups)
+            self._notify_presence({"tipo": "HERE", "user": who.name}, groups)
         return OK
 
     def logout(self, who: Principal, session: S) -> None:
@@ -294,14 +294,14 @@ class SubscriptionHub(Generic[S]):
         screen = self.screens.get(session)
         if screen is None or not screen.wants_counts:
             return None
-        return {group: self._online_counts[group] for group in screen.topics if self._is_large(group)}
+        return {group: self._online_counts[group] for group in screen.topics if self._is_large_group(group)}
 
     def tick(self, now_us: int) -> None:
         """Expire leases, and end the post-failover message delay when it is due."""
         if self._delay_until_us is not None:
             is_loaded = len(self._loaded_stores) >= QUORUM or now_us >= self._delay_until_us + LOADED_WITHIN_US
             if is_loaded and now_us >= self._delay_until_us:
-                self._end_delay()
+                self._end_failover_delay()
         while self.screens:
             screen = next(iter(self.screens.values()))
             if screen.until_us > now_us:
@@ -349,7 +349,7 @@ class SubscriptionHub(Generic[S]):
         screen.sent = screen.read = 0
         screen.shown, screen.is_told, screen.wants_counts = shown, shown is not None, counts
         if self._delay_until_us is None:
-            self._send_missed(screen)
+            self._send_missed_numbers(screen)
 
     def _subscribe(self, principal: Principal, groups: Iterable[str]) -> None:
         """Replace a person's subscriptions with `groups`."""
@@ -373,7 +373,7 @@ class SubscriptionHub(Generic[S]):
         self._subscribe(principal, ())
         del self.people[principal]
         if principal.kind == USER:
-            self._notify({"tipo": "GONE", "user": principal.name, "lost": lost}, groups)
+            self._notify_presence({"tipo": "GONE", "user": principal.name, "lost": lost}, groups)
 
     # -- publishing
 
@@ -392,18 +392,18 @@ class SubscriptionHub(Generic[S]):
         self._publish({"tipo": kind, **body, "at_us": now.wall_us}, screens, now.boot_us)
         return sum(screen.who.kind == USER for screen in screens)
 
-    def _notify(self, body: Mapping[str, Any], groups: Iterable[str]) -> None:
+    def _notify_presence(self, body: Mapping[str, Any], groups: Iterable[str]) -> None:
         """Queue an online or offline notification once for each client subscribed to any of `groups`."""
         screens: dict[Subscriber[S], None] = {}
         for group in groups:
-            is_large = self._is_large(group)
+            is_large = self._is_large_group(group)
             for person in self.topics[group].values():
                 for screen in person.screens.values():
                     if not (is_large and screen.wants_counts):
                         screens[screen] = None
         self._publish(body, list(screens))
 
-    def _send_missed(self, screen: Subscriber[S]) -> None:
+    def _send_missed_numbers(self, screen: Subscriber[S]) -> None:
         """Send a newly logged-in client its groups and the numbers of the messages that it missed."""
         shown_numbers, screen.shown = screen.shown, None
         if shown_numbers is None:
@@ -424,7 +424,7 @@ class SubscriptionHub(Generic[S]):
     def _groups_event(self, topics: Iterable[str]) -> Mapping[str, Any]:
         return {"tipo": "GROUPS", "newest": {group: self._recent_numbers.newest(group) for group in sorted(topics)}}
 
-    def _is_large(self, group: str) -> bool:
+    def _is_large_group(self, group: str) -> bool:
         return len(self.registry.groups.get(group, ())) > NAMED_MAX
 
     def _publish(self, body: Mapping[str, Any], screens: list[Subscriber[S]], asked_us: int | None = None) -> None:

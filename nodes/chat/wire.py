@@ -231,11 +231,11 @@ def _text_validator(predicate: Callable[[str], bool]) -> Callable[[object], bool
     return lambda value: type(value) is str and predicate(value)
 
 
-def _are_groups(value: object) -> bool:
+def _are_valid_group_names(value: object) -> bool:
     return type(value) is list and len(value) <= GROUPS_OF_USER_MAX and all(map(_text_validator(is_name), value))
 
 
-def _are_last_numbers(value: object) -> bool:
+def _are_valid_last_numbers(value: object) -> bool:
     return (
         type(value) is dict
         and len(value) <= GROUPS_OF_USER_MAX
@@ -248,7 +248,7 @@ _PLAIN: Final = (_text_validator(is_filename_safe), "must be made of letters, di
 _NAME: Final = (_text_validator(is_name), f"must be 1 to {TEXT_CHARS_MAX} printable characters")
 _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "group": _NAME,
-    "groups": (_are_groups, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
+    "groups": (_are_valid_group_names, f"must be a list of at most {GROUPS_OF_USER_MAX} names"),
     "user": (_text_validator(is_person_name), "must be a person's name"),
     "life": _PLAIN,
     "endpoint": _NAME,
@@ -262,7 +262,7 @@ _CHECKS: Final[Mapping[str, tuple[Callable[[object], bool], str]]] = {
     "epoch": _NUMBER,
     "again": (_is_flag, "must be true or false"),
     "counts": (_is_flag, "must be true or false"),
-    "shown": (_are_last_numbers, f"must be a map from at most {GROUPS_OF_USER_MAX} groups to numbers"),
+    "shown": (_are_valid_last_numbers, f"must be a map from at most {GROUPS_OF_USER_MAX} groups to numbers"),
 }
 """Validator and error text for each field name, shared by all request types."""
 

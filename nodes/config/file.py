@@ -51,9 +51,9 @@ from nodes.config.schema import (
     WEB,
     WHOLE_NUMBERS,
     WITNESS,
-    checked_table,
     refuse_unknown_keys,
     spelling_hint,
+    validate_table,
 )
 from nodes.config.term_dates import TermDatesConfig
 from nodes.config.text_encoding import decode_text, error_line_number
@@ -88,7 +88,7 @@ def load(
     try:
         tree = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        raise ConfigError("", _syntax_error(path, str(error))) from None
+        raise ConfigError("", _format_syntax_error(path, str(error))) from None
     except ValueError:  # the only other error that tomllib raises
         raise ConfigError("", f"{path}: a number has too many digits") from None
     except RecursionError:
@@ -152,10 +152,10 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     Paths under `root` are written as relative paths, so that the whole directory can be moved. With
     `for_editing`, the timings of a profile are only comments, because explicit values would override a later profile.
     """
-    pairs = partial(_toml_assignments, root=root)
+    pairs = partial(_render_toml_assignments, root=root)
     entries = [pair for pair in pairs(config) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
-    terms = [] if config.terms is None else [f"terms = {_toml_list(config.terms, root)}"]
-    timing = _editable_timing(config.timing) if for_editing else pairs(config.timing)
+    terms = [] if config.terms is None else [f"terms = {_render_toml_list(config.terms, root)}"]
+    timing = _render_editable_timing(config.timing) if for_editing else pairs(config.timing)
     lines = [*entries, *terms, "", "[timing]", *timing, "", "[limits]", *pairs(config.limits)]
     for server in config.servers:
         lines += ["", "[[servers]]", *pairs(server)]
@@ -163,28 +163,29 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
     for part in config.parts:
         lines += ["", "[[parts]]", *pairs(part)]
     if (engine := config.engine) is not None:
-        lines += ["", "[engine]", f"urls = {_toml_list(engine.urls, root)}", *pairs(engine)]
+        lines += ["", "[engine]", f"urls = {_render_toml_list(engine.urls, root)}", *pairs(engine)]
     for term, (first, last, pauses) in config.dates.items():
-        breaks = ", ".join(f"[{start}, {end}, {_toml_value(name, root)}]" for start, end, name in pauses)
+        breaks = ", ".join(f"[{start}, {end}, {_render_toml_value(name, root)}]" for start, end, name in pauses)
         lines += [
             "",
-            f"[dates.{_toml_value(term, root)}]",
+            f"[dates.{_render_toml_value(term, root)}]",
             f"first = {first}",
             f"last = {last}",
             f"pauses = [{breaks}]",
         ]
     if config.web != WebConfig():
         web_entries = [pair for pair in pairs(config.web) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
-        lines += ["", "[web]", *web_entries, f"hosts = {_toml_list(config.web.hosts, root)}", "", "[web.people]"]
+        lines += ["", "[web]", *web_entries, f"hosts = {_render_toml_list(config.web.hosts, root)}", "", "[web.people]"]
         lines += [
-            f"{_toml_value(name, root)} = {_toml_list(entries, root)}" for name, entries in config.web.people.items()
+            f"{_render_toml_value(name, root)} = {_render_toml_list(entries, root)}"
+            for name, entries in config.web.people.items()
         ]
     if not config.faculties:
         lines.insert(0, "faculties = []")
     return "\n".join(lines) + "\n" + render_faculties(config.faculties, root)
 
 
-def _editable_timing(timing: TimingConfig) -> list[str]:
+def _render_editable_timing(timing: TimingConfig) -> list[str]:
     """Return the lines of `[timing]`: the nearest profile, the values that differ from it, and the rest as comments."""
     values = asdict(timing)
     name = max(PROFILES, key=lambda name: len(asdict(PROFILES[name]).items() & values.items()))
@@ -203,18 +204,23 @@ def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:
     """Serialize faculties as `[[faculties]]` tables, each preceded by an empty line."""
     lines = []
     for faculty in faculties:
-        pairs = [pair for pair in _toml_assignments(faculty, root) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
+        pairs = [pair for pair in _render_toml_assignments(faculty, root) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
         lines += ["", "[[faculties]]", *pairs, "", "[faculties.programs]"]
-        lines += [f"{_toml_value(key, root)} = {_toml_value(name, root)}" for key, name in faculty.programs.items()]
+        lines += [
+            f"{_render_toml_value(key, root)} = {_render_toml_value(name, root)}"
+            for key, name in faculty.programs.items()
+        ]
     return "".join(f"{line}\n" for line in lines)
 
 
-def _toml_assignments(section: Any, root: Path) -> list[str]:
+def _render_toml_assignments(section: Any, root: Path) -> list[str]:
     values = ((item.name, getattr(section, item.name)) for item in fields(section))
-    return [f"{key} = {_toml_value(value, root)}" for key, value in values if isinstance(value, str | int | Path)]
+    return [
+        f"{key} = {_render_toml_value(value, root)}" for key, value in values if isinstance(value, str | int | Path)
+    ]
 
 
-def _toml_value(value: str | int | Path, root: Path) -> str:
+def _render_toml_value(value: str | int | Path, root: Path) -> str:
     if isinstance(value, int):
         return str(value).lower()
     if isinstance(value, Path) and value.is_relative_to(root):
@@ -222,14 +228,14 @@ def _toml_value(value: str | int | Path, root: Path) -> str:
     return json.dumps(str(value), ensure_ascii=False).replace("\x7f", "\\u007F")
 
 
-def _toml_list(values: Iterable[str], root: Path) -> str:
-    return f"[{', '.join(_toml_value(value, root) for value in values)}]"
+def _render_toml_list(values: Iterable[str], root: Path) -> str:
+    return f"[{', '.join(_render_toml_value(value, root) for value in values)}]"
 
 
 # --- the source of a value -----------------------------------------------------------------------
 
 
-def _syntax_error(path: Path | None, message: str) -> str:
+def _format_syntax_error(path: Path | None, message: str) -> str:
     """Reformat tomllib's `message (at line 3, column 5)` as `path:3: message`."""
     problem, _, position = message.partition(" (at line ")
     return f"{path}:{position.partition(',')[0]}: {problem}" if position else f"{path}: {message}"
@@ -256,12 +262,12 @@ class _ConfigSource:
             return f"{origin}: {error}"
         if self._path is None:
             return str(error)
-        line = next((line for key in keys if (line := self._line_of(_key_path(key)))), self._line_near(error.key))
+        line = next((line for key in keys if (line := self._line_of(_split_key_path(key)))), self._line_near(error.key))
         return f"{self._path}{f':{line}' if line else ''}: {error}"
 
     def _line_near(self, key: str) -> int | None:
         """Return the line number of a key, or of its enclosing table if the file does not set the key."""
-        steps = _key_path(key)
+        steps = _split_key_path(key)
         return next((line for end in range(len(steps), 0, -1) if (line := self._line_of(steps[:end]))), None)
 
     def _line_of(self, steps: list[str]) -> int | None:
@@ -270,10 +276,10 @@ class _ConfigSource:
         tomllib reports no line numbers, so this bisects for the shortest prefix of the file that contains the key.
         """
         counts = range(1, len(self._lines) + 1)
-        index = bisect_left(counts, True, key=lambda count: self._is_set_within(count, steps))
+        index = bisect_left(counts, True, key=lambda count: self._is_set_in_first_lines(count, steps))
         return counts[index] if index < len(counts) else None
 
-    def _is_set_within(self, count: int, steps: list[str]) -> bool:
+    def _is_set_in_first_lines(self, count: int, steps: list[str]) -> bool:
         """Return whether the file's first `count` lines set a key. If they end mid-statement, read on to its end."""
         for end in range(count, len(self._lines) + 1):
             try:
@@ -283,7 +289,7 @@ class _ConfigSource:
         return False
 
 
-def _key_path(key: str) -> list[str]:
+def _split_key_path(key: str) -> list[str]:
     return key.replace("[", ".").replace("]", "").split(".")
 
 
@@ -357,7 +363,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
     scalars: dict[str, Any] = {}
     for layer in layers:
         present = {key: value for key, value in layer.tree.items() if key in TOP_SCALARS}
-        scalars |= checked_table(present, "", TOP_SCALARS)
+        scalars |= validate_table(present, "", TOP_SCALARS)
     timing = _merge_timing(layers)
     base_port = scalars.get("base_port")
     default = single_host_config(root, cluster_id="aulario", base_port=base_port, names=names)
@@ -393,7 +399,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
 
 
 def _parse_engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
-    values = checked_table(value, "engine.", ENGINE)
+    values = validate_table(value, "engine.", ENGINE)
     if "urls" not in values:
         raise ConfigError("engine.urls", "is missing")
     files = {key: root / values[key] for key in ("credentials", "ca") if key in values}
@@ -405,7 +411,7 @@ def _parse_term_dates(value: object) -> dict[str, TermDatesConfig]:
         raise ConfigError("dates", 'must hold one table for each term, such as [dates."2026-2"]')
     dates_by_term = {}
     for term, table in value.items():
-        values = checked_table(table, f"dates.{term}.", DATES)
+        values = validate_table(table, f"dates.{term}.", DATES)
         for key in ("first", "last"):
             if key not in values:
                 raise ConfigError(f"dates.{term}.{key}", "is missing")
@@ -414,7 +420,7 @@ def _parse_term_dates(value: object) -> dict[str, TermDatesConfig]:
 
 
 def _parse_web(value: object, root: Path) -> WebConfig:
-    values = checked_table(value, "web.", WEB)
+    values = validate_table(value, "web.", WEB)
     return WebConfig(**values | ({"socket": root / values["socket"]} if "socket" in values else {}))
 
 
@@ -425,7 +431,7 @@ def _merge_timing(layers: list[_ConfigLayer]) -> TimingConfig:
     """
     values = asdict(PROFILES["default"])
     for layer in layers:
-        validated_values = checked_table(layer.tree.get("timing", {}), "timing.", TIMING)
+        validated_values = validate_table(layer.tree.get("timing", {}), "timing.", TIMING)
         if "profile" in validated_values:
             values = asdict(PROFILES[validated_values.pop("profile")])
         values |= validated_values
@@ -435,7 +441,7 @@ def _merge_timing(layers: list[_ConfigLayer]) -> TimingConfig:
 def _merge_limits(layers: list[_ConfigLayer]) -> RateLimits:
     values: dict[str, Any] = {}
     for layer in layers:
-        values |= checked_table(layer.tree.get("limits", {}), "limits.", LIMITS)
+        values |= validate_table(layer.tree.get("limits", {}), "limits.", LIMITS)
     return RateLimits(**values)
 
 
@@ -448,7 +454,7 @@ def _require_table_list(value: object, key: str) -> list[Any]:
 def _parse_servers(value: object, root: Path, base_port: int | None) -> tuple[ServerConfig, ...]:
     servers = []
     for i, table in enumerate(_require_table_list(value, "servers")):
-        values = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
+        values = _resolve_data_path(validate_table(table, f"servers[{i}].", SERVER), root)
         if "name" not in values:
             raise ConfigError(f"servers[{i}].name", "is missing")
         if "web_socket" in values:
@@ -458,7 +464,7 @@ def _parse_servers(value: object, root: Path, base_port: int | None) -> tuple[Se
 
 
 def _parse_witness(value: object, root: Path, base_port: int | None) -> WitnessConfig:
-    values = _resolve_data_path(checked_table(value, "witness.", WITNESS), root)
+    values = _resolve_data_path(validate_table(value, "witness.", WITNESS), root)
     return replace(default_witness(root, base_port), **values)
 
 
@@ -467,7 +473,7 @@ def _parse_faculties(
 ) -> tuple[FacultyConfig, ...]:
     faculties = []
     for i, table in enumerate(_require_table_list(value, "faculties")):
-        values = _resolve_data_path(checked_table(table, f"faculties[{i}].", FACULTY), root)
+        values = _resolve_data_path(validate_table(table, f"faculties[{i}].", FACULTY), root)
         faculty_id = values.get("id")
         if faculty_id is None or not 1 <= faculty_id <= FACULTY_ID_MAX:
             reason = "is missing" if faculty_id is None else f"must be between 1 and {FACULTY_ID_MAX}, not {faculty_id}"
@@ -487,7 +493,7 @@ def _parse_faculties(
 def _parse_services(value: object, root: Path) -> tuple[ServiceConfig, ...]:
     parts = []
     for i, table in enumerate(_require_table_list(value, "parts")):
-        values = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
+        values = _resolve_data_path(validate_table(table, f"parts[{i}].", PART), root)
         for key in ("name", "endpoint", "http"):
             if key not in values:
                 raise ConfigError(f"parts[{i}].{key}", "is missing")

@@ -465,7 +465,7 @@ def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known_keys: Itera
             raise ConfigError(f"{prefix}{name}", f"unknown key{spelling_hint(key, known_keys)}")
 
 
-def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> dict[str, Any]:
+def validate_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> dict[str, Any]:
     """Validate a table and return its values. Raises ConfigError for the first invalid one."""
     if not isinstance(table, dict):
         raise ConfigError(prefix.rstrip("."), "must be a table")

@@ -15,7 +15,7 @@ def decode_text(data: bytes) -> str:
     return data.decode().removeprefix("\ufeff")
 
 
-def lines_in(data: bytes) -> Iterator[str]:
+def decode_lines(data: bytes) -> Iterator[str]:
     """Return an iterator over a file's lines. Raises UnicodeDecodeError immediately, not during iteration.
 
     A BOM is stripped from every line, because the file may have been concatenated from several.

@@ -15,7 +15,7 @@ from nodes.imports.table_detection import DetectedTable
 _TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")
 
 
-def with_counted_rooms(table: DetectedTable) -> DetectedTable:
+def replace_room_names_with_counts(table: DetectedTable) -> DetectedTable:
     """Replace the room names of an allocation export by their number. Other tables are returned unchanged."""
     indexes = {column.title: index for index, column in enumerate(table.columns)}
     if not indexes.keys() >= set(_TITLES):

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
+from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
 from nodes.imports.columns import (
     DAYS,
     FACULTY,
@@ -62,7 +62,7 @@ def _filled_cells(table: DetectedTable, index: int) -> list[str]:
     return [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
 
 
-def with_course_numbers(table: DetectedTable) -> DetectedTable:
+def detect_course_number_columns(table: DetectedTable) -> DetectedTable:
     """Recognize course numbers and registration numbers under the titles of student information systems.
 
     A title such as `#` usually numbers the rows, so it counts only if another column has subject codes (`BIOL`).
@@ -94,13 +94,13 @@ def _has_course_numbers(table: DetectedTable, index: int, subject: int) -> bool:
         return False
     if index == subject + 1:
         return True
-    numbers = list(map(whole_number, cells))
+    numbers = list(map(parse_whole_number, cells))
     is_counter = numbers[0] is not None and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
     is_named = set(table.column_indexes(PROGRAM)) > {subject}
     return not is_counter and not is_named and all(map(_COURSE_NUMBER.fullmatch, cells))
 
 
-def with_faculty_column(
+def choose_faculty_column(
     table: DetectedTable, faculties: FacultyResolver, *, has_default: bool, is_explicit: bool
 ) -> DetectedTable:
     """Decide which column names the faculty, if any.
@@ -180,7 +180,7 @@ def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     ]
 
 
-def has_days_without_times(table: DetectedTable) -> str | None:
+def find_days_column_without_times(table: DetectedTable) -> str | None:
     """Return the title of a filled days column in a table that has no meeting times, or None."""
     if table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
         return None

@@ -108,7 +108,7 @@ BUILT_IN: Final = {
 
 
 @cache
-def all_languages() -> Sequence[Language]:
+def load_all_languages() -> Sequence[Language]:
     """Load the day and month names of all supported languages."""
     from babel.localedata import resolve_locale_filename
 

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import clean_text
-from nodes.imports.calendar_names import all_languages, fold_case
+from nodes.imports.calendar_names import fold_case, load_all_languages
 from projections.rooms.domain.name_matching import normalize_name
 
 _WORD: Final = re.compile(r"[^\W_]+")
@@ -55,7 +55,7 @@ def means_no(text: str) -> bool:
     return normalize_name(text) in _NO
 
 
-def whole_number(text: str) -> int | None:
+def parse_whole_number(text: str) -> int | None:
     """Parse an integer written as `45`, `45.0` or `45,0`.
 
     Return None for any other text, including `1.000`, which may mean one thousand.
@@ -65,7 +65,7 @@ def whole_number(text: str) -> int | None:
 
 
 @lru_cache(maxsize=4_096)
-def detect_conversion(text: str) -> str | None:
+def detect_spreadsheet_conversion(text: str) -> str | None:
     """Detect text that a spreadsheet probably converted automatically.
 
     Return `date` for text like `01-feb` (typed as `1-2`), `short` for scientific notation like `2,00E+03` (typed as
@@ -88,10 +88,10 @@ def _is_month(word: str, text: str) -> bool:
     if normalize_name(word) in _MONTHS:
         return True
     return bool(re.match(r"\d\d[-.]\w", text)) and any(
-        language.months.find(fold_case(word)) for language in all_languages()
+        language.months.find(fold_case(word)) for language in load_all_languages()
     )
 
 
-def labels_in(text: str) -> list[str]:
+def split_labels(text: str) -> list[str]:
     """Split a cell into labels (room features such as `projector`) at commas, semicolons, `|` and line breaks."""
     return [label for part in _LABEL_SEPARATORS.split(text) if (label := " ".join(clean_text(part).split()))]

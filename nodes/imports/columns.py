@@ -119,7 +119,7 @@ def cell_at(row: Row, index: int) -> str:
     return text if text.isprintable() else " ".join(text.split())
 
 
-def one_line(cell: str) -> str:
+def collapse_whitespace(cell: str) -> str:
     text = cell.strip()
     return text if text.isprintable() else " ".join(text.split())
 
@@ -151,7 +151,7 @@ class HeaderRow(NamedTuple):
     columns: Sequence[Column]
 
 
-def header_of(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
+def find_header_row(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
     """Return the first row with at least two known titles and no numbers, or None if there is no such header."""
     for index, row in enumerate(table.rows[:HEADER_ROWS_MAX]):
         titles = [cell_at(row, column) for column in range(len(row.cells))]
@@ -194,7 +194,7 @@ def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
     return next((field for field, field_words in vocabulary.words if significant & field_words), None)
 
 
-def one_column_per_field(
+def ignore_duplicate_columns(
     columns: Sequence[Column], rows: Sequence[Row], repeatable: Sequence[str] = (LABELS,)
 ) -> Sequence[Column]:
     """Keep one column per field and ignore the duplicates, except for the fields in `repeatable`.
@@ -229,12 +229,12 @@ def has_row_numbers(rows: Sequence[Row], index: int, instead: Sequence[int]) -> 
     return all(number < next_number for number, next_number in pairwise(numbers))
 
 
-def column_list(columns: Sequence[Column]) -> str:
+def format_columns_option(columns: Sequence[Column]) -> str:
     """Return the value of `--columns` that maps the columns in the same way."""
     return ",".join(column.label or column.field for column in columns)
 
 
-def named_columns(column_names: str, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> Sequence[Column]:
+def parse_column_names(column_names: str, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> Sequence[Column]:
     titles = [] if header is None else [column.title for column in header.columns]
     columns = []
     for word, title in zip_longest(map(str.strip, column_names.split(",")), titles, fillvalue=""):

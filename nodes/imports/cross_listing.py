@@ -45,7 +45,7 @@ class SectionGroup(NamedTuple):
     capacity: int
 
 
-def section_groups(
+def find_cross_listed_groups(
     table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections."""
@@ -191,7 +191,7 @@ def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
     return [sorted(group) for index, group in groups.items() if group[0] == index]
 
 
-def combined_request(
+def build_combined_request(
     members: Sequence[ImportedRequest], students: int, capacity: int, ids: TransactionIds
 ) -> ImportedRequest:
     """Return one request for several sections, with the name, row id and details of the first.

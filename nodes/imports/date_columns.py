@@ -15,7 +15,7 @@ from zoneinfo import ZoneInfo
 
 from nodes.imports.cells import word_set, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, cell_at
-from nodes.imports.date_parser import cells_with_dates, split_time
+from nodes.imports.date_parser import cells_with_dates, split_date_and_time
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.request_rows import DATE_WORDS, DATES, WEEKDAYS, WEEKS
 from nodes.imports.row_cleanup import with_cell
@@ -31,7 +31,7 @@ _ODD_TIME: Final = re.compile(r"\d\d?:\d(?:[1-46-9]|\d:(?!00))")
 _MIDNIGHT: Final = re.compile(r"0?0:00|12:00(?::00)? ?am", re.IGNORECASE)
 
 
-def with_date_columns(table: DetectedTable, time_zone: str | None) -> DetectedTable:
+def detect_date_columns(table: DetectedTable, time_zone: str | None) -> DetectedTable:
     """Return the table with days that are dates read as dates, and dates that include a time read as times."""
     for index in table.column_indexes(DAYS):
         if are_mostly_dates(table.distinct_cells(index)):
@@ -39,7 +39,7 @@ def with_date_columns(table: DetectedTable, time_zone: str | None) -> DetectedTa
     if not table.column_indexes(HOURS, FROM, *WEEKDAYS):
         timed = [index for index in table.column_indexes(DATES) if are_mostly_datetimes(table.distinct_cells(index))]
         for index, field in zip(timed, (FROM, UNTIL), strict=False):
-            has_ranges = any(_is_range(cell) for cell in table.distinct_cells(index))
+            has_ranges = any(_has_start_and_end(cell) for cell in table.distinct_cells(index))
             table = table.with_field(index, HOURS if has_ranges else field)
     for index in table.column_indexes(HOURS, FROM, UNTIL):
         table = _with_local_times(table, index, time_zone)
@@ -52,22 +52,22 @@ def are_mostly_dates(cells: Collection[str]) -> bool:
 
 def are_mostly_datetimes(cells: Collection[str]) -> bool:
     """Return whether most cells have a date and a time at which a meeting might begin."""
-    times = [time for cell in cells if (time := split_time(cell)[1]) and not _ODD_TIME.match(time)]
+    times = [time for cell in cells if (time := split_date_and_time(cell)[1]) and not _ODD_TIME.match(time)]
     return 2 * len(times) > len(cells) and not all(map(_MIDNIGHT.match, times))
 
 
-def _is_range(cell: str) -> bool:
+def _has_start_and_end(cell: str) -> bool:
     """Return whether a cell has a start and an end. In `09:00-05:00` or `09:00:00-11:00`, the second is an offset."""
     if match := _WITH_OFFSET.fullmatch(cell):
         return not match["seconds"] and match["offset"][0] == "-" and match["offset"][1:] > match["time"]
-    return starts_with_time(split_time(cell)[1])
+    return starts_with_time(split_date_and_time(cell)[1])
 
 
 def _with_local_times(table: DetectedTable, index: int, time_zone: str | None) -> DetectedTable:
     """Convert a column's times with a UTC offset to the cluster's zone. If it has none, the offsets are dropped."""
     local_times, is_shifted = {}, False
     for cell in filter(_WITH_OFFSET.fullmatch, table.distinct_cells(index)):
-        if table.columns[index].field == HOURS and _is_range(cell):
+        if table.columns[index].field == HOURS and _has_start_and_end(cell):
             continue
         with suppress(ValueError, OverflowError):  # the row is then unclear
             written = datetime.fromisoformat(cell.replace("UTC", "Z"))
@@ -89,7 +89,7 @@ def unused_date_warnings(table: DetectedTable) -> Iterator[Diagnostic]:
     """Yield a warning for each column with dates that is not read as dates or times."""
     used_indexes = {
         *table.column_indexes(DATES, WEEKS, DAYS, HOURS, FROM, UNTIL, *WEEKDAYS),
-        *table.extra_indexes(DATES),
+        *table.extra_column_indexes(DATES),
     }
     for index, column in enumerate(table.columns):
         if index in used_indexes:
@@ -100,7 +100,7 @@ def unused_date_warnings(table: DetectedTable) -> Iterator[Diagnostic]:
             dates = {cell for cell in cells if any(map(str.isdigit, cell))}
         else:
             dates = cells_with_dates(cells, needs_year=not is_unused)
-        timestamps = [cell for cell in dates if _ODD_TIME.match(split_time(cell)[1])]
+        timestamps = [cell for cell in dates if _ODD_TIME.match(split_date_and_time(cell)[1])]
         if 2 * len(timestamps) < len(dates):
             notes = Diagnostics()
             notes.add(

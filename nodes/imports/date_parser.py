@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from functools import lru_cache
 from typing import Final
 
-from nodes.imports.calendar_names import all_languages, fold_case, split_words
+from nodes.imports.calendar_names import fold_case, load_all_languages, split_words
 from nodes.imports.weekdays import TimeParseError
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
@@ -53,7 +53,7 @@ _RANGE_CHARS_MAX: Final = 100
 _SOME_YEAR: Final = 2000
 
 
-def split_time(cell: str) -> tuple[str, str]:
+def split_date_and_time(cell: str) -> tuple[str, str]:
     """Split `2026-09-07 10:00` into its date and its time. The time is empty if the cell does not have both."""
     match = _WITH_TIME.fullmatch(cell) if " " in cell or "T" in cell else None
     if match is None or ":" in match[1] or _MILITARY_RANGE.search(match[1]):
@@ -63,7 +63,7 @@ def split_time(cell: str) -> tuple[str, str]:
 
 
 @lru_cache(maxsize=4_096)
-def split_range(cell: str) -> Sequence[str]:
+def split_date_range(cell: str) -> Sequence[str]:
     """Split `13/10/2026 - 05/11/2026` into its first and last day. Any other cell is returned alone."""
     if len(cell) <= _RANGE_CHARS_MAX:
         for separator in _RANGE_SEPARATOR.finditer(cell):
@@ -75,15 +75,15 @@ def split_range(cell: str) -> Sequence[str]:
 
 def is_open_range(cell: str) -> bool:
     """Return whether a cell's date limits a period, as in `until Oct 13`, instead of naming the day of a meeting."""
-    return _OPEN_RANGE.search(split_time(cell)[0]) is not None
+    return _OPEN_RANGE.search(split_date_and_time(cell)[0]) is not None
 
 
 def _looks_like_date(cell: str) -> bool:
     text = _with_placeholder_year(fold_case(cell))
     if _NUMERIC.fullmatch(text):
         return True
-    word = _month_word(text)
-    return bool(word) and any(language.months.find(word) for language in all_languages())
+    word = _find_month_word(text)
+    return bool(word) and any(language.months.find(word) for language in load_all_languages())
 
 
 def _with_placeholder_year(text: str) -> str:
@@ -123,21 +123,21 @@ class DateParser:
 
     def __init__(self, cells: Iterable[str], midterm: date | None = None) -> None:
         self._middle_of_term = midterm
-        texts = {_with_placeholder_year(fold_case(split_time(cell)[0])) for cell in set(cells)}
+        texts = {_with_placeholder_year(fold_case(split_date_and_time(cell)[0])) for cell in set(cells)}
         numeric_dates = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
         self._is_day_first = any(int(match[1]) > 12 for match in numeric_dates)
         self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
         self._months_by_word = _possible_months(
-            {word for text in texts if not _NUMERIC.fullmatch(text) and (word := _month_word(text))}
+            {word for text in texts if not _NUMERIC.fullmatch(text) and (word := _find_month_word(text))}
         )
         self._cache: dict[str, date] = {}
 
     def read(self, cell: str) -> date:
         """Return the date in a cell, or raise `TimeParseError`."""
         if cell not in self._cache:
-            text = fold_case(split_time(cell)[0])
+            text = fold_case(split_date_and_time(cell)[0])
             complete_text = _with_placeholder_year(text)
-            year, month, day = self._year_month_day(complete_text, cell)
+            year, month, day = self._parse_year_month_day(complete_text, cell)
             try:
                 result = date(year if year > 99 else 2000 + year, month, day)
             except ValueError:
@@ -157,8 +157,10 @@ class DateParser:
         except ValueError:  # February 29
             raise TimeParseError("no_date", cell) from None
         # Only the weekday can reveal that the list was written for another year.
-        words = set(split_words(text)) - _FILLERS - {_month_word(text)}
-        weekdays = {number for word in words for language in all_languages() for number in language.days.find(word)}
+        words = set(split_words(text)) - _FILLERS - {_find_month_word(text)}
+        weekdays = {
+            number for word in words for language in load_all_languages() for number in language.days.find(word)
+        }
         if weekdays and day.weekday() not in weekdays:
             raise TimeParseError("other_year", cell, str(year))
         return day
@@ -173,7 +175,7 @@ class DateParser:
                 dates.add(DateParser([example, cell]).read(cell))
         return dates
 
-    def _year_month_day(self, text: str, cell: str) -> tuple[int, int, int]:
+    def _parse_year_month_day(self, text: str, cell: str) -> tuple[int, int, int]:
         if match := _NUMERIC.fullmatch(text):
             first, second, last = map(int, match.groups())
             if len(match[1]) == 4:
@@ -181,7 +183,7 @@ class DateParser:
             if self._is_day_first == self._is_month_first and first != second:
                 raise TimeParseError("unclear_date", cell)
             return (last, second, first) if self._is_day_first else (last, first, second)
-        match, months = _NAMED.fullmatch(text), self._months_by_word.get(_month_word(text))
+        match, months = _NAMED.fullmatch(text), self._months_by_word.get(_find_month_word(text))
         if is_serial_date(cell):
             raise TimeParseError("serial", cell)
         if match is None or not months or _DAY_OR_YEAR.fullmatch(text):
@@ -192,7 +194,7 @@ class DateParser:
         return int(year), min(months) + 1, int(day)
 
 
-def _month_word(text: str) -> str:
+def _find_month_word(text: str) -> str:
     """Return the word between a date's two numbers or, if there is none, the word before them."""
     match = _NAMED.fullmatch(text)
     words = [word for word in split_words(f"{match[1]} {match[3]}") if word not in _FILLERS] if match else []
@@ -207,7 +209,7 @@ def _possible_months(words: set[str]) -> Mapping[str, set[int]]:
     if not words:
         return {}
     readings = [
-        {word: months for word in words if (months := language.months.find(word))} for language in all_languages()
+        {word: months for word in words if (months := language.months.find(word))} for language in load_all_languages()
     ]
     best_count = max(map(len, readings))
     best = [reading for reading in readings if len(reading) == best_count]

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.imports.cells import detect_conversion, is_placeholder
+from nodes.imports.cells import detect_spreadsheet_conversion, is_placeholder
 from nodes.imports.columns import cell_at
 from nodes.imports.extra_columns import extra_field_for_title
 from nodes.imports.files.diagnostics import Diagnostics, RowLocation
@@ -26,7 +26,7 @@ class DetailsReader:
     def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
         self._notes = notes
         columns: dict[str, list[int]] = {}
-        for index in table.extra_indexes(*DETAIL_FIELDS):
+        for index in table.extra_column_indexes(*DETAIL_FIELDS):
             columns.setdefault(_detail_name(table, index), []).append(index)
         for index in table.column_indexes(PROGRAM):  # a title may also serve as the course's name
             if extra_field_for_title(table.columns[index].title) == TITLE:
@@ -41,13 +41,13 @@ class DetailsReader:
         texts = {}
         for name, indexes in self._columns:
             # Sorted, so that reordering a section's rows is not a change.
-            cells = sorted({detail_text(cell_at(row, index)) for row in rows for index in indexes})
+            cells = sorted({clean_detail_text(cell_at(row, index)) for row in rows for index in indexes})
             if text := "; ".join(filter(None, cells)):
                 texts[name] = text
-        return details_within_limits(texts, self._notes, rows[0])
+        return fit_details_to_limits(texts, self._notes, rows[0])
 
 
-def details_within_limits(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:
+def fit_details_to_limits(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:
     """Return clean texts as a request's details, shortening or dropping those that exceed a limit, with a note."""
     names = sorted(texts)
     for name in names[DETAILS_MAX:]:
@@ -64,13 +64,13 @@ def _detail_name(table: DetectedTable, index: int) -> str:
     if table.extra_fields[index] != DETAIL:
         return table.extra_fields[index]
     title = table.columns[index].title.removeprefix(DETAIL_PREFIX)
-    return detail_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
+    return clean_detail_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
 
 
 @lru_cache(maxsize=4_096)
-def detail_text(cell: str) -> str:
+def clean_detail_text(cell: str) -> str:
     """Return a cell's clean text, or an empty string if it has no value."""
-    return "" if is_placeholder(cell) or detect_conversion(cell) == "error" else clean_text(cell)
+    return "" if is_placeholder(cell) or detect_spreadsheet_conversion(cell) == "error" else clean_text(cell)
 
 
 def _truncate_to_limits(texts: Mapping[str, str]) -> Mapping[str, str]:

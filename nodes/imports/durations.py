@@ -26,7 +26,7 @@ _PLAIN_HOURS_MAX: Final = 8
 _PLAIN_MINUTES_MIN: Final = 15
 
 
-def duration_in(cell: str, title: str) -> int:
+def parse_duration_minutes(cell: str, title: str) -> int:
     """Return the minutes in a cell of the column `title`, or raise `TimeParseError`."""
     text, minutes = fold_for_search(cell), 0.0
     if match := _CLOCK.fullmatch(text):
@@ -35,7 +35,7 @@ def duration_in(cell: str, title: str) -> int:
         minutes = 60 * _parse_decimal(match[1] or "0") + int(match[2] or match[3] or 0)
     elif re.fullmatch(_NUMBER, text):
         number = _parse_decimal(text)
-        if _has_word(title, HOUR_WORDS) or is_taken_as_hours(cell, title):
+        if _has_word(title, HOUR_WORDS) or is_assumed_to_be_hours(cell, title):
             minutes = 60 * number
         elif _has_word(title, MINUTE_WORDS) or number >= _PLAIN_MINUTES_MIN:
             minutes = number
@@ -44,7 +44,7 @@ def duration_in(cell: str, title: str) -> int:
     return round(minutes)
 
 
-def is_taken_as_hours(cell: str, title: str) -> bool:
+def is_assumed_to_be_hours(cell: str, title: str) -> bool:
     """Return whether a cell is a small number for which neither it nor its column's title gives a unit."""
     names_unit = _has_word(title, f"{HOUR_WORDS} {MINUTE_WORDS}")
     return not names_unit and re.fullmatch(_NUMBER, cell) is not None and _parse_decimal(cell) <= _PLAIN_HOURS_MAX

@@ -9,7 +9,7 @@ from statistics import median
 from typing import Final
 
 from nodes.imports.ambiguous_columns import id_columns
-from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
+from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
 from nodes.imports.columns import SEATS, SEATS_WORDS, cell_at, field_for_title
 from nodes.imports.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
 from nodes.imports.files.diagnostics import Diagnostics
@@ -33,14 +33,16 @@ class Enrollments:
 
     def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
         self._table, self._notes = table, notes
-        self._extra_columns = table.extra_indexes(SEATS)
+        self._extra_columns = table.extra_column_indexes(SEATS)
         self._used_columns = [*table.column_indexes(SEATS)[:1], *self._extra_columns]
         words = [set(words_in(column.title)) for column in table.columns]
-        counts = [index for index, title in enumerate(words) if title & _NOT_A_LIMIT and not _is_limit(title)]
+        counts = [
+            index for index, title in enumerate(words) if title & _NOT_A_LIMIT and not _is_enrollment_limit_title(title)
+        ]
         self._count_columns = [index for index in counts if index in self._used_columns]
-        unused = table.unused_indexes() if self._used_columns else ()
+        unused = table.unused_column_indexes() if self._used_columns else ()
         self._unused_count_columns = [index for index in counts if index in unused and words[index] & ENROLLMENT_WORDS]
-        if not self._used_columns and (index := self._likely_column(words)) is not None:
+        if not self._used_columns and (index := self._guess_enrollment_column(words)) is not None:
             notes.add("unused_enrollment", table.title(index))
 
     def largest_enrollment(self, rows: Sequence[Row], seats: int) -> int:
@@ -65,10 +67,10 @@ class Enrollments:
     def is_stated(self, rows: Sequence[Row]) -> bool:
         return any(_parse_seat_count(cell_at(row, index)) is not None for row in rows for index in self._used_columns)
 
-    def _likely_column(self, words: Sequence[set[str]]) -> int | None:
+    def _guess_enrollment_column(self, words: Sequence[set[str]]) -> int | None:
         """Return the unused column that most resembles an enrollment, by its title or else by its numbers."""
         table, by_numbers = self._table, None
-        for index in table.unused_indexes():
+        for index in table.unused_column_indexes():
             cells = [cell for row in table.rows[:_SAMPLE_ROWS] if not is_placeholder(cell := cell_at(row, index))]
             numbers = [number for cell in cells if (number := _parse_seat_count(cell)) is not None]
             if 2 * len(numbers) <= len(cells):
@@ -83,13 +85,13 @@ class Enrollments:
         return by_numbers
 
 
-def _is_limit(title_words: set[str]) -> bool:
+def _is_enrollment_limit_title(title_words: set[str]) -> bool:
     return bool(title_words & (LIMIT_WORDS | word_set(SEATS_WORDS)))
 
 
 @lru_cache(maxsize=4_096)
 def _parse_seat_count(cell: str) -> int | None:
-    number = whole_number(cell)
+    number = parse_whole_number(cell)
     if number is None and _GROUPED.fullmatch(cell):
         number = int(re.sub(r"\D", "", cell))
     return None if number is None or number > SEATS_MAX else number

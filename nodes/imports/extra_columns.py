@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
-from nodes.imports.cells import whole_number, word_set, words_in
+from nodes.imports.cells import parse_whole_number, word_set, words_in
 from nodes.imports.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column
 from nodes.imports.durations import HOUR_WORDS, MINUTE_WORDS
 from nodes.imports.request_rows import (
@@ -74,7 +74,7 @@ def extra_field_for_title(title: str) -> str | None:
     return None
 
 
-def with_named_extras(table: DetectedTable) -> DetectedTable:
+def mark_named_extra_columns(table: DetectedTable) -> DetectedTable:
     """Set aside the extra columns among those that the user named."""
     extras = {index: table.columns[index].field for index in table.column_indexes(*EXTRA_FIELDS)}
     extras |= dict.fromkeys(table.column_indexes(SEATS)[1:], SEATS)
@@ -84,7 +84,7 @@ def with_named_extras(table: DetectedTable) -> DetectedTable:
     return replace(table, columns=columns, extra_fields=extras)
 
 
-def with_detected_extras(table: DetectedTable, *, has_hours: bool, lacks_ends: bool) -> DetectedTable:
+def detect_extra_columns(table: DetectedTable, *, has_hours: bool, lacks_ends: bool) -> DetectedTable:
     """Recognize extra columns among the ignored ones by their titles."""
     fields = {index: extra_field_for_title(table.columns[index].title) for index in table.column_indexes(IGNORED)}
     names_rooms = ROOM in fields.values()
@@ -95,7 +95,7 @@ def with_detected_extras(table: DetectedTable, *, has_hours: bool, lacks_ends: b
     for index, field in fields.items():
         if field in (ROOM, BUILDING) and not (has_hours and names_rooms):
             continue
-        if field == SEATS and not _is_further_enrollment(table, index, names_rooms=names_rooms):
+        if field == SEATS and not _is_extra_enrollment_column(table, index, names_rooms=names_rooms):
             continue
         if field == DURATION and not lacks_ends:
             continue
@@ -106,10 +106,10 @@ def with_detected_extras(table: DetectedTable, *, has_hours: bool, lacks_ends: b
     return replace(table, extra_fields=extras)
 
 
-def _is_further_enrollment(table: DetectedTable, index: int, *, names_rooms: bool) -> bool:
+def _is_extra_enrollment_column(table: DetectedTable, index: int, *, names_rooms: bool) -> bool:
     if table.column_index(SEATS) is None:
         return False
     words = set(words_in(table.columns[index].title))
     if names_rooms and words & _CAPACITY_WORDS and not words & ENROLLMENT_WORDS:
         return False  # the size of the room that the row names
-    return any(whole_number(cell) is not None for cell in table.distinct_cells(index))
+    return any(parse_whole_number(cell) is not None for cell in table.distinct_cells(index))

@@ -8,7 +8,7 @@ from difflib import SequenceMatcher
 from typing import Final
 
 from es.name_validation import clean_text, is_name
-from nodes.imports.cells import labels_in
+from nodes.imports.cells import split_labels
 from projections.rooms.domain.name_matching import normalize_name
 
 _PREFIX: Final = re.compile(
@@ -44,13 +44,13 @@ class FacultyResolver:
         Names are separated by commas, semicolons, `|` or line breaks, but may themselves contain commas.
         """
         parts: Sequence[str] = [text]
-        for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], labels_in(text)):
+        for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], split_labels(text)):
             if all(self.find_id(part) is not None for part in parts):
                 break
         faculty_ids = {number for part in parts if (number := self.find_id(part)) is not None}
         return sorted(faculty_ids), [part for part in parts if self.find_id(part) is None]
 
-    def split_unknown(
+    def find_new_faculties_and_typos(
         self, unknown_names: Mapping[str, int], confirmed_names: Collection[str] = ()
     ) -> tuple[list[str], dict[str, str]]:
         """Split unknown names into new faculties, in alphabetical order, and likely typos with their corrections.

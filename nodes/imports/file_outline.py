@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, truncate_for_message
-from nodes.imports.files.tables import read_source
-from nodes.imports.table_detection import first_full_row, has_values, select_tables
+from nodes.imports.columns import ColumnVocabulary, cell_at, find_header_row, truncate_for_message
+from nodes.imports.files.tables import read_candidate_tables
+from nodes.imports.table_detection import find_first_multi_cell_row, has_values, select_tables
 
 COLUMNS_MAX: Final = 200
 _SHOWN_ROWS: Final = 5
@@ -27,14 +27,14 @@ class FileOutline(NamedTuple):
     rows: Sequence[Sequence[str]]
 
 
-def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Sequence[str]) -> FileOutline:
+def read_file_outline(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Sequence[str]) -> FileOutline:
     """Return the outline of a file, using the first vocabulary that finds a header. Raise `InvalidImportFile`."""
-    source = read_source(data)
+    source = read_candidate_tables(data)
     for vocabulary in vocabularies:
         tables, _ = select_tables(source, vocabulary, sheets)
-        if (header := header_of(tables[0], vocabulary)) is not None:
+        if (header := find_header_row(tables[0], vocabulary)) is not None:
             break
-    start = first_full_row(tables[0].rows) if header is None else header.row_index
+    start = find_first_multi_cell_row(tables[0].rows) if header is None else header.row_index
     sample = tables[0].rows[start : start + _SAMPLE_ROWS]
     width = min(max(len(row.cells) for row in sample), COLUMNS_MAX)
     rows = [[truncate_for_message(cell_at(row, index)) for index in range(width)] for row in sample[: _SHOWN_ROWS + 1]]

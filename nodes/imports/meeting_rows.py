@@ -16,10 +16,10 @@ from operator import or_
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.cells import detect_conversion, is_placeholder, means_no, words_in
+from nodes.imports.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import is_serial_date, split_time
-from nodes.imports.durations import duration_in, is_taken_as_hours
+from nodes.imports.date_parser import is_serial_date, split_date_and_time
+from nodes.imports.durations import is_assumed_to_be_hours, parse_duration_minutes
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import (
@@ -37,7 +37,7 @@ from nodes.imports.time_parser import (
     MeetingTimeParser,
     are_mostly_start_times,
     mentions_time,
-    parse_lone_start,
+    parse_start_without_end,
     starts_with_time,
 )
 from nodes.imports.weekdays import SUNDAY, TimeParseError
@@ -84,9 +84,11 @@ class RowTimesParser:
         columns = table.columns
         self._table, self._default_duration, self._has_first_day = table, duration, first_day is not None
         self._day_columns, self._time_columns = table.column_indexes(DAYS), _time_columns(table)
-        self._duration_columns = table.extra_indexes(DURATION)[:1]
-        self._weekday_columns = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
-        self._weekday_titles = {index: columns[index].title or word for index, word in self._weekday_columns.items()}
+        self._duration_columns = table.extra_column_indexes(DURATION)[:1]
+        self._day_names_by_column = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
+        self._weekday_titles = {
+            index: columns[index].title or word for index, word in self._day_names_by_column.items()
+        }
         self._column_titles = [column.title or column.field for column in columns]
         self._dates = RowDates(table, first_day, calendar)
         self._needs_first_day = first_day is None and self._dates.lists_single_meetings()
@@ -95,17 +97,17 @@ class RowTimesParser:
         self.indexes = [
             *self._day_columns,
             *chain(*self._time_columns),
-            *self._weekday_columns,
+            *self._day_names_by_column,
             *self._duration_columns,
             *self._dates.indexes,
         ]
         self._cached_meeting_text = cache_by_cells(
-            self.indexes, lambda row: self._meeting_text(row, self._weekday_columns)
+            self.indexes, lambda row: self._meeting_text(row, self._day_names_by_column)
         )
-        self._cached_hours_or_error = cache_by_cells(self.indexes, self._hours_or_error)
+        self._cached_hours_or_error = cache_by_cells(self.indexes, self._parse_hours_or_error)
         self.typed = cache_by_cells(self.indexes, self._original_text)
         self.has_only_noon = cache_by_cells(self.indexes, self._has_only_noon)
-        self.unreadable_time = cache_by_cells(self.indexes, self._unreadable_time)
+        self.unreadable_time = cache_by_cells(self.indexes, self._find_unreadable_time)
         texts = dict.fromkeys(map(self._cached_meeting_text, table.rows))
         self._time_parser = MeetingTimeParser(texts, self._column_titles)
         self._parse_times = cache(self._time_parser.read)
@@ -121,9 +123,9 @@ class RowTimesParser:
         if not self._table.may_be_damaged(row):
             return ()
         errors = []
-        for index in (*self._day_columns, *chain.from_iterable(self._time_columns), *self._weekday_columns):
-            cell_mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
-            if cell_mark in ("date", "formula") and not split_time(cell_at(row, index))[1]:
+        for index in (*self._day_columns, *chain.from_iterable(self._time_columns), *self._day_names_by_column):
+            cell_mark = row.marks.get(index) or detect_spreadsheet_conversion(cell_at(row, index))
+            if cell_mark in ("date", "formula") and not split_date_and_time(cell_at(row, index))[1]:
                 errors.append(
                     Diagnostic(cell_mark, (self._column_titles[index], cell_at(row, index)), (row.line,), row.sheet)
                 )
@@ -164,7 +166,9 @@ class RowTimesParser:
             yield "early_meeting"
         if any((end - start) * SLOT_MINUTES > LONGEST for start, end in times):
             yield "long_meeting"
-        if any(is_taken_as_hours(cell_at(row, index), self._column_titles[index]) for index in self._duration_columns):
+        if any(
+            is_assumed_to_be_hours(cell_at(row, index), self._column_titles[index]) for index in self._duration_columns
+        ):
             yield "duration_in_hours"
         with suppress(TimeParseError):
             dates = self.dates(row)
@@ -198,12 +202,15 @@ class RowTimesParser:
         undated_rows = same_day | other_day
         return set(), undated_rows if dated_count >= len(undated_rows) else set()
 
-    def _hours_or_error(self, row: Row) -> Hours | TimeParseError:
+    def _parse_hours_or_error(self, row: Row) -> Hours | TimeParseError:
         text = self._cached_meeting_text(row)
         try:
             for cell in filter(is_serial_date, (cell_at(row, index) for index in chain(*self._time_columns))):
                 raise TimeParseError("serial", cell)
-            if any(parse_lone_start(time) is not None for time in self._times_in(row, self._weekday_columns)):
+            if any(
+                parse_start_without_end(time) is not None
+                for time in self._time_range_texts(row, self._day_names_by_column)
+            ):
                 self._duration_minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
             if starts_with_time(text):
@@ -219,8 +226,10 @@ class RowTimesParser:
     def _hours_on_named_days(self, row: Row) -> Hours:
         """Return the meeting times of a row that names its days, perhaps twice: as in `Martes` and `Ma 19-20`."""
         days = [cell for index in self._day_columns if not is_placeholder(cell := cell_at(row, index))]
-        days += [day for index, day in self._weekday_columns.items() if not means_no(cell_at(row, index))]
-        times = ", ".join(filter(None, self._times_in(row, dict.fromkeys(self._weekday_columns, "")))).strip()
+        days += [day for index, day in self._day_names_by_column.items() if not means_no(cell_at(row, index))]
+        times = ", ".join(
+            filter(None, self._time_range_texts(row, dict.fromkeys(self._day_names_by_column, "")))
+        ).strip()
         if not days or not self._time_parser.starts_with_days(times):
             return self._parse_times(self._cached_meeting_text(row))
         hours = self._parse_times(times)
@@ -231,13 +240,13 @@ class RowTimesParser:
 
     def _has_only_noon(self, row: Row) -> bool:
         """Return whether a row's only time is the word `noon`."""
-        cells = " ".join(cell_at(row, index) for index in (*chain(*self._time_columns), *self._weekday_columns))
+        cells = " ".join(cell_at(row, index) for index in (*chain(*self._time_columns), *self._day_names_by_column))
         return mentions_time(cells) and not any(map(str.isdigit, cells))
 
-    def _unreadable_time(self, row: Row) -> str:
+    def _find_unreadable_time(self, row: Row) -> str:
         """Return the text of a cell that should hold a time, but has neither one nor a remark such as `TBA`."""
         # Beside a column of times, the columns of weekdays hold marks.
-        for index in chain(*self._time_columns) if self._time_columns else self._weekday_columns:
+        for index in chain(*self._time_columns) if self._time_columns else self._day_names_by_column:
             cell = cell_at(row, index)
             is_mark = not self._time_columns and len(cell) <= _MARK_CHARS_MAX
             is_repeated_header = cell == self._column_titles[index]
@@ -272,26 +281,26 @@ class RowTimesParser:
         ]
         if marked_days:
             days.append(" ".join(marked_days))
-        pairs = zip_longest(days, self._times_in(row, weekdays), fillvalue="")
+        pairs = zip_longest(days, self._time_range_texts(row, weekdays), fillvalue="")
         return ", ".join(text for pair in pairs if (text := " ".join(pair).strip()))
 
-    def _times_in(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
+    def _time_range_texts(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
         """Return the text of each of a row's time ranges."""
         times = []
         for indexes in self._time_columns:
-            cells = [_time_in(row, index) for index in indexes]
+            cells = [_cell_text_without_date(row, index) for index in indexes]
             if len(cells) > 1 and cells[1]:
                 times.append(f"{cells[0]}-{cells[1]}" if cells[0] or mentions_time(cells[1]) else cells[1])
             else:
-                times.append(self._with_end(cells[0], row))
+                times.append(self._add_end_time(cells[0], row))
         for index, day in weekdays.items():
             if mentions_time(cell := cell_at(row, index)) and not means_no(cell):
-                times.append(f"{day} {self._with_end(cell, row)}")
+                times.append(f"{day} {self._add_end_time(cell, row)}")
         return times
 
-    def _with_end(self, text: str, row: Row) -> str:
+    def _add_end_time(self, text: str, row: Row) -> str:
         """Add the end to a start that has none, if the meeting's duration is known."""
-        if (start := parse_lone_start(text)) is not None:
+        if (start := parse_start_without_end(text)) is not None:
             self.lacks_ends = True
             with suppress(TimeParseError):
                 if minutes := self._duration_minutes(row):
@@ -301,7 +310,7 @@ class RowTimesParser:
     def _duration_minutes(self, row: Row) -> int | None:
         for index in self._duration_columns:
             if not is_placeholder(cell := cell_at(row, index)):
-                return duration_in(cell, self._column_titles[index])
+                return parse_duration_minutes(cell, self._column_titles[index])
         return self._default_duration
 
 
@@ -323,13 +332,15 @@ def _time_columns(table: DetectedTable) -> Sequence[tuple[int, ...]]:
 
 def _has_start_times(table: DetectedTable, index: int) -> bool:
     cells = table.distinct_cells(index)
-    return are_mostly_start_times([split_time(cell)[1] or cell for cell in cells]) or any(map(is_serial_date, cells))
+    return are_mostly_start_times([split_date_and_time(cell)[1] or cell for cell in cells]) or any(
+        map(is_serial_date, cells)
+    )
 
 
-def _time_in(row: Row, index: int) -> str:
+def _cell_text_without_date(row: Row, index: int) -> str:
     """Return a cell's text without the date that may precede its time."""
     cell = cell_at(row, index)
-    return split_time(cell)[1] or cell
+    return split_date_and_time(cell)[1] or cell
 
 
 def _weekday_names(columns: Mapping[int, Column]) -> Mapping[int, str]:
@@ -365,7 +376,7 @@ class RowWeeksParser:
         weeks: Weeks = 0
         for index in self._columns:
             if not is_placeholder(cell := cell_at(row, index)):
-                weeks |= _weeks_in(cell)
+                weeks |= _parse_weeks(cell)
         if dates := self._dates.dates(row) if self._dates else {}:
             first, last = min(dates), max(dates)
             if self._calendar and (last < self._calendar.first or first > self._calendar.last):
@@ -396,7 +407,7 @@ class RowWeeksParser:
         return number
 
 
-def _weeks_in(cell: str) -> Weeks:
+def _parse_weeks(cell: str) -> Weeks:
     """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `TimeParseError`."""
     text = _WORDS.sub("", _DASHES.sub("-", fold_for_search(cell))).strip()
     numbers: list[int] = []

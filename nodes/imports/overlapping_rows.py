@@ -81,8 +81,8 @@ class _RowPlaces:
 
     def __init__(self, table: DetectedTable, times_parser: RowTimesParser) -> None:
         self._times_parser = times_parser
-        self._room_columns = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
-        self._building_columns = sorted({*table.extra_indexes(BUILDING), *building_columns(table)})
+        self._room_columns = sorted({*table.extra_column_indexes(ROOM), *room_columns(table)})
+        self._building_columns = sorted({*table.extra_column_indexes(BUILDING), *building_columns(table)})
         self._descriptive_columns = descriptive_columns(table)
 
     def have_same_room(self, first: ImportedSection, second: ImportedSection) -> bool:

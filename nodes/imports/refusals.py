@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import date
 from typing import Final
 
-from nodes.imports.cells import is_placeholder, whole_number, words_in
+from nodes.imports.cells import is_placeholder, parse_whole_number, words_in
 from nodes.imports.columns import (
     DAYS,
     FACULTY,
@@ -18,10 +18,10 @@ from nodes.imports.columns import (
     UNTIL,
     cell_at,
     field_for_title,
-    header_of,
+    find_header_row,
 )
-from nodes.imports.date_columns import are_mostly_dates, are_mostly_datetimes, with_date_columns
-from nodes.imports.date_parser import split_time
+from nodes.imports.date_columns import are_mostly_dates, are_mostly_datetimes, detect_date_columns
+from nodes.imports.date_parser import split_date_and_time
 from nodes.imports.durations import has_unit
 from nodes.imports.extra_columns import extra_field_for_title
 from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
@@ -30,8 +30,8 @@ from nodes.imports.list_options import ListOptions
 from nodes.imports.request_import import RequestImport
 from nodes.imports.request_rows import DATES, DURATION, GROUP, PROGRAM, ROW_ID, SECTIONS, TITLE, WEEKDAYS
 from nodes.imports.row_dates import RowDates
-from nodes.imports.table_detection import find_table, first_full_row, has_values, select_tables
-from nodes.imports.time_parser import are_days, are_mostly_start_times, are_mostly_times, is_time
+from nodes.imports.table_detection import find_first_multi_cell_row, find_table, has_values, select_tables
+from nodes.imports.time_parser import are_mostly_start_times, are_mostly_times, are_weekday_cells, is_time
 
 _SAMPLE_ROWS: Final = 200
 _GRID_COLUMNS_MIN: Final = 3
@@ -52,10 +52,10 @@ def diagnose_refusal(
     tables, _ = select_tables(source, SECTIONS, options.sheets)
     table = next((table for table in tables if table.sheet == error.diagnostic.sheet), tables[0])
     table = table._replace(rows=table.rows[:_SAMPLE_ROWS])
-    header = header_of(table, SECTIONS)
-    start = first_full_row(table.rows) if header is None else header.row_index
+    header = find_header_row(table, SECTIONS)
+    start = find_first_multi_cell_row(table.rows) if header is None else header.row_index
     titles, columns = _titles_and_columns(table.rows[start:])
-    if _is_grid(titles, columns):
+    if _is_timetable_grid(titles, columns):
         error.diagnostic, error.columns = Diagnostic("grid", sheet=error.diagnostic.sheet), None
         return error
     fields = error.columns.split(",")
@@ -93,7 +93,7 @@ def _titles_and_columns(rows: Sequence[Row]) -> tuple[Sequence[str], Sequence[Se
     return [cell_at(rows[0], index) for index in indexes], columns
 
 
-def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
+def _is_timetable_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
     """Return whether a table is a timetable with the courses in its cells, under days, times or rooms."""
     if any(map(str.isdigit, titles[0])) or not columns[0]:
         return False
@@ -104,7 +104,7 @@ def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
     ]
     days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or are_mostly_dates([title])]
     times = [title for title in headings if are_mostly_times([title])]
-    lists_times = not titles[0] or are_mostly_times(columns[0]) or are_days(columns[0])
+    lists_times = not titles[0] or are_mostly_times(columns[0]) or are_weekday_cells(columns[0])
     rooms = [title for title in headings if lists_times and any(map(str.isdigit, title))]
     return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
 
@@ -145,7 +145,7 @@ def _with_guessed_fields(
         ):
             guess: str | None = DATES
         elif fields[index] == IGNORED or not (titled_field or extra_field_for_title(title)):
-            guess = _time_field(title, cells, fields)
+            guess = _guess_time_field(title, cells, fields)
         else:
             continue
         if guess is not None and _field_unless_contradicted(guess, meanings[index]) == guess:
@@ -166,15 +166,15 @@ def _guess_program_column(
     return max(titled or untitled, key=lambda index: len(set(columns[index])), default=None)
 
 
-def _time_field(title: str, cells: Sequence[str], fields: Sequence[str]) -> str | None:
+def _guess_time_field(title: str, cells: Sequence[str], fields: Sequence[str]) -> str | None:
     """Return the field of a column with days, times or durations that `fields` still lack, or None."""
     titled_field = field_for_title(title, SECTIONS)
     has_start = HOURS in fields or FROM in fields
     if extra_field_for_title(title) == DURATION or (has_start and all(map(has_unit, cells))):
         return None if UNTIL in fields or DURATION in fields else DURATION
-    if whole_number(cells[0]) is None and are_days(cells):
+    if parse_whole_number(cells[0]) is None and are_weekday_cells(cells):
         return None if DAYS in fields else DAYS
-    times = [split_time(cell)[1] or cell for cell in cells]
+    times = [split_date_and_time(cell)[1] or cell for cell in cells]
     if not are_mostly_times(times) and not are_mostly_start_times(times):
         return None
     if titled_field in _TIME_FIELDS:
@@ -207,7 +207,7 @@ def _find_working_options(
         except InvalidImportFile as error:
             reason = error.diagnostic
         remedies = _suggested_options(
-            reason, options, unknown_faculties if may_add_faculties else {}, _first_date(source, options)
+            reason, options, unknown_faculties if may_add_faculties else {}, _find_first_date(source, options)
         )
         remedy = next((remedy for remedy in remedies if remedy[0] not in required_options), None)
         if remedy is None:
@@ -216,9 +216,9 @@ def _find_working_options(
         options = remedy[1]
 
 
-def _first_date(source: DecodedFile, options: ListOptions) -> date | None:
+def _find_first_date(source: DecodedFile, options: ListOptions) -> date | None:
     with suppress(InvalidImportFile):
-        table = with_date_columns(find_table(source, SECTIONS, options.columns), None)
+        table = detect_date_columns(find_table(source, SECTIONS, options.columns), None)
         return min(filter(None, map(RowDates(table).single_date, table.rows)), default=None)
     return None
 

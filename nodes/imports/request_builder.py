@@ -31,14 +31,14 @@ class RequestBuilder:
         self._table, self._room_finder = table, rooms
         self.ids = TransactionIds(term)
         self.enrollments = Enrollments(table, notes)
-        self._unreported_enrollments = Enrollments(table, Diagnostics())
+        self._enrollments_without_notes = Enrollments(table, Diagnostics())
         self._details_reader = DetailsReader(table, notes)
-        self._id_columns = [*table.column_indexes(CRN), *table.extra_indexes(ROW_ID)]
-        self._room_columns = table.extra_indexes(ROOM)
+        self._id_columns = [*table.column_indexes(CRN), *table.extra_column_indexes(ROW_ID)]
+        self._room_columns = table.extra_column_indexes(ROOM)
         # A column such as `Location` that names none of the term's buildings holds campuses.
         self._building_columns = [
             index
-            for index in table.extra_indexes(BUILDING)
+            for index in table.extra_column_indexes(BUILDING)
             if any(map(rooms.has_building, table.distinct_cells(index)))
             or not is_place_title(table.columns[index].title)
         ]
@@ -54,7 +54,7 @@ class RequestBuilder:
         requirements = parsed_row.fit or ANY
         # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
         if requirements.hours:
-            seats = self._unreported_enrollments.largest_enrollment(rows, requirements.seats)
+            seats = self._enrollments_without_notes.largest_enrollment(rows, requirements.seats)
             if seats != requirements.seats:
                 parsed_row = parsed_row._replace(fit=requirements._replace(seats=seats))
         return self.ids.id_of(parsed_row)
@@ -80,5 +80,5 @@ class RequestBuilder:
     def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the rooms that a column of preferences names together with a building in another column."""
         preferences = self._table.column_indexes(PREFERENCES)
-        buildings = [*preferences, *self._table.extra_indexes(BUILDING)]
+        buildings = [*preferences, *self._table.extra_column_indexes(BUILDING)]
         return self._room_finder.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()

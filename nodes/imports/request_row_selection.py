@@ -6,16 +6,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from nodes.imports.ambiguous_columns import id_columns
-from nodes.imports.cells import whole_number, words_in
+from nodes.imports.cells import parse_whole_number, words_in
 from nodes.imports.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, LABS, PROGRAM, WEEKDAYS
-from nodes.imports.row_cleanup import is_total, join_merged_rows, total_row_subject
+from nodes.imports.row_cleanup import is_total_label, join_merged_rows, total_row_subject
 from nodes.imports.table_detection import DetectedTable
 
 
-def with_one_row_per_record(table: DetectedTable) -> DetectedTable:
+def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:
     """Return the table without hidden rows, and with each group of merged rows joined into one."""
     notes = Diagnostics(table.notes)
     if hidden := [row for row in table.rows if row.is_hidden]:
@@ -50,9 +50,9 @@ def without_totals(table: DetectedTable) -> DetectedTable:
             group_start = len(rows)
         labels = [cell_at(row, index) for index in table.column_indexes(FACULTY, CODE, PROGRAM)]
         subject = next((words for words in map(total_row_subject, labels) if words is not None), None)
-        if subject is None and not any(map(is_total, labels)):
+        if subject is None and not any(map(is_total_label, labels)):
             rows.append(row)
-        elif any(map(is_total, labels)) or any(
+        elif any(map(is_total_label, labels)) or any(
             _is_sum_of_rows(table, row, subject, rows_above)
             for rows_above in (rows[group_start:], [other for other in rows if other.sheet == row.sheet])
         ):
@@ -73,8 +73,8 @@ def _is_sum_of_rows(table: DetectedTable, row: Row, subject: str | None, rows_ab
     }:
         return False
     sums = [
-        total == sum(whole_number(cell_at(other, index)) or 0 for other in rows_above)
+        total == sum(parse_whole_number(cell_at(other, index)) or 0 for other in rows_above)
         for index in table.column_indexes(CLASSROOMS, LABS, SEATS)
-        if (total := whole_number(cell_at(row, index)))
+        if (total := parse_whole_number(cell_at(row, index)))
     ]
     return bool(sums) and all(sums)

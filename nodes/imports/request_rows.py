@@ -11,7 +11,7 @@ from functools import cache, reduce
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, find_name_error
-from nodes.imports.cells import is_ditto_mark, labels_in, whole_number
+from nodes.imports.cells import is_ditto_mark, parse_whole_number, split_labels
 from nodes.imports.columns import (
     BUILDING,
     DAYS,
@@ -143,7 +143,7 @@ SECTIONS: Final = build_vocabulary(
 """The vocabulary of section files. A `room` column names a room rather than counting rooms."""
 
 
-def is_code_title(title: str) -> bool:
+def is_course_code_title(title: str) -> bool:
     """Return whether a column title denotes course codes, which are prepended to the course names."""
     return field_for_title(title, REQUEST_COLUMNS) == CODE
 
@@ -168,7 +168,7 @@ class RequestRowParser:
         self._faculty_id = faculty_id
         titles = [column.title for column in table.columns]
         self._program_columns = sorted(
-            table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index])
+            table.column_indexes(PROGRAM), key=lambda index: not is_course_code_title(titles[index])
         )
         self.program = cache_by_cells([*table.column_indexes(CODE), *self._program_columns], self._program_name)
         self._faculty_by_name = cache(self._faculty_resolver.find_id)
@@ -188,7 +188,7 @@ class RequestRowParser:
         Return None if the row is skipped, or if it is invalid (recorded in `problems`).
         """
         program = self.program(row)
-        if not self._check_readable(row, program, problems):
+        if not self._check_program_readable(row, program, problems):
             return None
         if fault := find_name_error(program):
             problems.add("bad_name", PROGRAM, fault, rows=[row])
@@ -214,7 +214,7 @@ class RequestRowParser:
         )
         return ParsedRequestRow(faculty_id, program, classrooms, labs or 0, requirements)
 
-    def _check_readable(self, row: Row, program: str, problems: Diagnostics) -> bool:
+    def _check_program_readable(self, row: Row, program: str, problems: Diagnostics) -> bool:
         """Return whether a row names a program in undamaged cells. If it does not, add a note or a problem."""
         if not program and self._table.is_blank(row, CODE, PROGRAM):
             self.notes.add("no_program", rows=[row])
@@ -234,7 +234,7 @@ class RequestRowParser:
         """Return whether the table has an enrollment column, and none of the row's further ones has a number."""
         if self._table.column_index(SEATS) is None:
             return False
-        return not any(whole_number(cell_at(row, index)) for index in self._table.extra_indexes(SEATS))
+        return not any(parse_whole_number(cell_at(row, index)) for index in self._table.extra_column_indexes(SEATS))
 
     def _parse_counts(self, row: Row, problems: Diagnostics | None = None) -> tuple[int | None, ...]:
         """Return a row's labs, classrooms and seats, as `DetectedTable.number` does."""
@@ -243,8 +243,8 @@ class RequestRowParser:
 
     def _parse_labels(self, row: Row) -> tuple[tuple[str, ...], tuple[str, ...]]:
         """Return a row's required features and its preferences."""
-        needs = *labels_in(self._table.cell(row, NEEDS)), *self._table.labels(row)
-        return needs, tuple(labels_in(self._table.cell(row, PREFERENCES)))
+        needs = *split_labels(self._table.cell(row, NEEDS)), *self._table.labels(row)
+        return needs, tuple(split_labels(self._table.cell(row, PREFERENCES)))
 
     def faculty_id(self, row: Row) -> int | None:
         """Return the id of a row's faculty, or None if it is unknown."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from nodes.imports.allocations_as_requests import with_counted_rooms
+from nodes.imports.allocations_as_requests import replace_room_names_with_counts
 from nodes.imports.ambiguous_columns import (
-    has_days_without_times,
-    with_course_numbers,
-    with_faculty_column,
+    choose_faculty_column,
+    detect_course_number_columns,
+    find_days_column_without_times,
 )
 from nodes.imports.columns import (
     DAYS,
@@ -19,15 +19,15 @@ from nodes.imports.columns import (
     IGNORED,
     LABELS,
     UNTIL,
-    column_list,
+    format_columns_option,
 )
-from nodes.imports.extra_columns import with_detected_extras, with_named_extras
+from nodes.imports.extra_columns import detect_extra_columns, mark_named_extra_columns
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile
 from nodes.imports.list_options import ListOptions
 from nodes.imports.meeting_rows import RowTimesParser
-from nodes.imports.request_row_selection import with_one_row_per_record, without_totals
+from nodes.imports.request_row_selection import drop_hidden_and_join_merged, without_totals
 from nodes.imports.request_rows import (
     CRN,
     DATES,
@@ -50,29 +50,29 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
     times_parser = None if sections is None else RowTimesParser(sections)
     has_hours = times_parser is not None and times_parser.has_hours
     if sections is not None and has_hours:
-        table = sections if is_explicit else with_course_numbers(sections)
+        table = sections if is_explicit else detect_course_number_columns(sections)
     else:
         table = _table_without_times(source, sections, options)
-    table = _with_faculties(
+    table = _require_faculty_source(
         table, options.faculties, has_default=options.faculty_id is not None, is_explicit=is_explicit
     )
     if not has_hours and not is_explicit and (ignored_times := find_ignored_times(table)):
         # Each row would get its rooms for the whole week.
-        raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _named_columns(table, sections))
-    table = with_one_row_per_record(with_counted_rooms(table))
+        raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _add_section_columns(table, sections))
+    table = drop_hidden_and_join_merged(replace_room_names_with_counts(table))
     if not is_explicit:
         lacks_ends = times_parser is not None and times_parser.lacks_ends
-        table = with_detected_extras(table, has_hours=has_hours, lacks_ends=lacks_ends)
+        table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=lacks_ends)
     return (table if has_hours else without_totals(table)), has_hours
 
 
 def _table_without_times(source: DecodedFile, sections: DetectedTable | None, options: ListOptions) -> DetectedTable:
     """Return the table of a file in which no meeting times were found. `sections` is its reading as sections."""
     try:
-        table = with_named_extras(find_table(source, REQUEST_COLUMNS, options.columns, options.sheets))
+        table = mark_named_extra_columns(find_table(source, REQUEST_COLUMNS, options.columns, options.sheets))
     except InvalidImportFile:
         if sections is None or not (
-            sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES) or sections.extra_indexes(DATES)
+            sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES) or sections.extra_column_indexes(DATES)
         ):
             raise
         raise _no_times_error(sections) from None  # the header was recognized, so blame the cells
@@ -84,32 +84,32 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
         for index in table.column_indexes(LABELS):
             if table.columns[index].label in _SECTION_FIELDS:  # these words must not be taken for room features
                 table = table.with_field(index, IGNORED)
-    title = has_days_without_times(sections)
+    title = find_days_column_without_times(sections)
     return table if title is None else table.with_note(Diagnostic("no_times", (title,)))
 
 
 def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
     error = Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",))
-    return InvalidImportFile(error, column_list(sections.all_columns))
+    return InvalidImportFile(error, format_columns_option(sections.all_columns))
 
 
-def _named_columns(table: DetectedTable, sections: DetectedTable | None) -> str:
+def _add_section_columns(table: DetectedTable, sections: DetectedTable | None) -> str:
     """Return the columns of a table without times, with those that its reading as sections has besides."""
     if sections is None or len(sections.columns) != len(table.columns):
-        return column_list(table.columns)
+        return format_columns_option(table.columns)
     pairs = zip(table.columns, sections.all_columns, strict=True)
-    return column_list(
+    return format_columns_option(
         [other if column.field == IGNORED and other.field != FACULTY else column for column, other in pairs]
     )
 
 
-def _with_faculties(
+def _require_faculty_source(
     table: DetectedTable, faculties: Mapping[int, str], *, has_default: bool, is_explicit: bool
 ) -> DetectedTable:
     """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
-    table = with_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
+    table = choose_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
     if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
-        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.all_columns))
+        error = InvalidImportFile(Diagnostic("no_faculty"), format_columns_option(table.all_columns))
         error.similar_sheets = table.similar_sheets
         raise error
     return table

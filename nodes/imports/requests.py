@@ -13,13 +13,13 @@ from typing import Final, NamedTuple
 from nodes.imports.columns import (
     DAYS,
     cache_by_cells,
-    column_list,
+    format_columns_option,
     truncate_for_message,
 )
-from nodes.imports.cross_listing import SectionGroup, combined_request, section_groups
+from nodes.imports.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
 from nodes.imports.date_columns import unused_date_warnings
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
+from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from nodes.imports.list_options import ListOptions
 from nodes.imports.list_options import TermDetails as TermDetails
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
@@ -85,7 +85,7 @@ def read_requests(
     options = ListOptions(
         term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing
     )
-    source, previous_rooms = split_result_columns(read_source(data) if isinstance(data, bytes) else data)
+    source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     try:
         return _read_source(source, options, previous_rooms)
     except InvalidImportFile as error:
@@ -134,8 +134,8 @@ def _read_source(
         result = replace(result, read_by_room=read_by_room)
     if not has_hours or not options.cross_listing:
         return result
-    groups = section_groups(table, sections, options.details, room_finder)
-    return _with_cross_listings(result, groups, sections, builder, options.details.cross_listed)
+    groups = find_cross_listed_groups(table, sections, options.details, room_finder)
+    return _apply_cross_listings(result, groups, sections, builder, options.details.cross_listed)
 
 
 class _Record(NamedTuple):
@@ -219,7 +219,7 @@ def _parse_sections(
     weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
     schedule_of = cache_by_cells(
         [*times_parser.indexes, *table.column_indexes(WEEKS)],
-        lambda row: _row_schedule(row, times_parser, weeks_parser),
+        lambda row: _parse_row_schedule(row, times_parser, weeks_parser),
     )
     dated_sections = []
     for section in sections:
@@ -248,7 +248,7 @@ def _sections_in_several_rooms(sections: Sequence[ImportedSection], builder: Req
     }
 
 
-def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
+def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
     hours = times_parser.hours(row)
     return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
 
@@ -261,7 +261,7 @@ def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
         seen_rows.add(record.parsed)
 
 
-def _with_cross_listings(
+def _apply_cross_listings(
     result: RequestImport,
     groups: Sequence[SectionGroup],
     sections: Sequence[ImportedSection],
@@ -273,7 +273,7 @@ def _with_cross_listings(
     for group in groups:
         members = [result.requests[index] for index in group.members]
         students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
-        request = combined_request(members, students, group.capacity, builder.ids)
+        request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
         if names_of(request.program, request.fit) & already_combined:
@@ -287,10 +287,10 @@ def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow])
     """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
     left_out = [row for row in left_out if row.why[0].code != "unreadable_time"]
     if 2 * sum(any(reason.code == "no_end" for reason in row.why) for row in left_out) > len(left_out):
-        raise InvalidImportFile(Diagnostic("no_end"), column_list(table.all_columns))
+        raise InvalidImportFile(Diagnostic("no_end"), format_columns_option(table.all_columns))
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
     if left_out and all(_ONLY_TIMES.fullmatch(row.typed) and row.why[0].code != "serial" for row in left_out):
         raise InvalidImportFile(
-            Diagnostic("no_days", (truncate_for_message(left_out[0].typed),)), column_list(table.all_columns)
+            Diagnostic("no_days", (truncate_for_message(left_out[0].typed),)), format_columns_option(table.all_columns)
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, named_columns
+from nodes.imports.columns import ColumnVocabulary, cell_at, find_header_row, parse_column_names
 from nodes.imports.files.csv_editor import edit_csv
 from nodes.imports.files.sheet_xml import is_xlsx
 from nodes.imports.files.tables import SEPARATORS, DecodedFile, Row, SourceRow, Table
@@ -69,10 +69,10 @@ def _result_cells(
 ) -> SheetCells:
     """Return the cells of the two columns in every row from the header on, so that no earlier text remains."""
     header, existing = _find_titles(table)
-    if header is None and (known_header := header_of(table, vocabulary)) is not None:
+    if header is None and (known_header := find_header_row(table, vocabulary)) is not None:
         header = known_header.row_index
     elif header is None and columns is not None:
-        header = find_title_row(table.rows, named_columns(columns, None, vocabulary), vocabulary)
+        header = find_title_row(table.rows, parse_column_names(columns, None, vocabulary), vocabulary)
     width = max(len(row.cells) for row in table.rows)
     unused = iter((width, width + 1))
     indexes = [existing[title] if title in existing else next(unused) for title in TITLES]

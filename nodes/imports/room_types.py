@@ -67,6 +67,6 @@ def closest_known_word(type_name: str) -> str | None:
     return None
 
 
-def is_plain_kind(type_name: str) -> bool:
+def is_generic_room_type(type_name: str) -> bool:
     """Return whether a room type is just a word for classroom or lab, with no further detail."""
     return normalize_name(type_name) in _GENERIC_TYPES

@@ -60,7 +60,7 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     clues = _RoomlessClues(table, rooms)
     if not clues.indexes:
         return table.rows
-    reason_of, rows = cache_by_cells(clues.indexes, clues.why_no_room), []
+    reason_of, rows = cache_by_cells(clues.indexes, clues.reason_no_room_is_needed), []
     for row in table.rows:
         if reason := reason_of(row):
             notes.add(reason.code, *reason.about, rows=[row])
@@ -74,9 +74,11 @@ class _RoomlessClues:
 
     def __init__(self, table: DetectedTable, rooms: RoomFinder) -> None:
         self._table, self._room_finder = table, rooms
-        self._room_columns = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
-        self._place_columns = sorted({*self._room_columns, *table.extra_indexes(BUILDING), *building_columns(table)})
-        self._note_columns = table.extra_indexes(NOTE)
+        self._room_columns = sorted({*table.extra_column_indexes(ROOM), *room_columns(table)})
+        self._place_columns = sorted(
+            {*self._room_columns, *table.extra_column_indexes(BUILDING), *building_columns(table)}
+        )
+        self._note_columns = table.extra_column_indexes(NOTE)
         self._descriptive_columns = [*self._place_columns, *self._note_columns]
         self._flag_columns = []
         for index in table.column_indexes(IGNORED):
@@ -87,7 +89,7 @@ class _RoomlessClues:
                 self._flag_columns.append(index)
         self.indexes = [*self._descriptive_columns, *self._flag_columns]
 
-    def why_no_room(self, row: Row) -> Diagnostic | None:
+    def reason_no_room_is_needed(self, row: Row) -> Diagnostic | None:
         """Return why a row needs no room, or None if it needs one."""
         texts = {index: _normalized_words(_without_remark(cell_at(row, index))) for index in self._descriptive_columns}
         for index in self._flag_columns:  # a column titled `Cancelled` or `Online`

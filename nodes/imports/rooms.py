@@ -9,13 +9,13 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
-from nodes.imports.cells import is_placeholder, labels_in
+from nodes.imports.cells import is_placeholder, split_labels
 from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, truncate_for_message
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.imports.files.tables import Row, read_source
-from nodes.imports.room_types import LEFT_OUT, closest_known_word, is_plain_kind, kind_of
-from nodes.imports.row_cleanup import is_total
+from nodes.imports.files.tables import Row, read_candidate_tables
+from nodes.imports.room_types import LEFT_OUT, closest_known_word, is_generic_room_type, kind_of
+from nodes.imports.row_cleanup import is_total_label
 from nodes.imports.table_detection import DetectedTable, find_table
 from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_error
 from projections.rooms.domain.limits import LABELS_MAX
@@ -68,7 +68,7 @@ def read_rooms(
     faculties: The names, by id, of the faculties to which rooms may be restricted.
     verbatim: Read cells as stored rather than as displayed, and tolerate spreadsheet errors such as `#N/A`.
     """
-    source = read_source(data, verbatim=verbatim)
+    source = read_candidate_tables(data, verbatim=verbatim)
     try:
         table = find_table(source, ROOMS, columns, sheets)
     except InvalidImportFile as error:
@@ -78,7 +78,7 @@ def read_rooms(
     parser = _RoomRowParser(table, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
     entries = [entry for row in table.rows if (entry := parser.parse(row)) is not None]
     parser.note_unknown_faculties()
-    rooms = _with_joined_rooms(_distinct_rooms(entries, parser), parser.notes)
+    rooms = _mark_joined_rooms(_merge_duplicate_rooms(entries, parser), parser.notes)
     catalog = None
     if not parser.problems.all():
         if not rooms:
@@ -158,9 +158,9 @@ class _RoomRowParser:
         return _RoomRow(row, room)
 
     def _is_total(self, name: str, type_name: str, building: str) -> bool:
-        if not type_name and is_total(name.partition(" ")[0], strict=True):
+        if not type_name and is_total_label(name.partition(" ")[0], strict=True):
             return True
-        return not self._is_verbatim and (is_total(name) or is_total(building, strict=True))
+        return not self._is_verbatim and (is_total_label(name) or is_total_label(building, strict=True))
 
     def _cell_text(self, row: Row, field: str) -> str:
         """Return a cell's text with whitespace collapsed.
@@ -181,7 +181,7 @@ class _RoomRowParser:
         kind = kind or kind_of(type_name)
         if kind == LEFT_OUT:
             self.notes.add("left_out", repr(truncate_for_message(type_name)), rows=[row])
-        elif type_name and not is_plain_kind(type_name):
+        elif type_name and not is_generic_room_type(type_name):
             self.notes.add("type", repr(truncate_for_message(type_name)), kind, rows=[row])
         return kind
 
@@ -223,7 +223,7 @@ class _RoomRowParser:
         """Return a row's labels (room features), without duplicates that differ only in case or accents."""
         candidates = []
         if len(type_name) <= TYPE_LABEL_CHARS_MAX:
-            candidates += [label for label in labels_in(type_name) if not is_plain_kind(label)]
+            candidates += [label for label in split_labels(type_name) if not is_generic_room_type(label)]
         candidates += self._table.labels(row)
         labels: dict[str, str] = {}
         for label in candidates:
@@ -236,10 +236,10 @@ class _RoomRowParser:
 
 def _field_from_sheet(sheet: str) -> str:
     """Return the field that a sheet name supplies: the type for a name like *Laboratorios*, otherwise the building."""
-    return TYPE if is_plain_kind(sheet) else BUILDING
+    return TYPE if is_generic_room_type(sheet) else BUILDING
 
 
-def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequence[Room]:
+def _merge_duplicate_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequence[Room]:
     """Merge duplicate rooms, combining the faculties to which their rows restrict them.
 
     If any room name occurs in several buildings, all names are prefixed with their building.
@@ -250,7 +250,9 @@ def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequ
     shared_name = next((name for name, sites in buildings.items() if len(sites) > 1), None)
     if shared_name is not None:
         parser.notes.add("numbers", repr(shared_name))
-        entries = [_RoomRow(row, room._replace(id=name_in_building(room.building, room.id))) for row, room in entries]
+        entries = [
+            _RoomRow(row, room._replace(id=prefix_with_building(room.building, room.id))) for row, room in entries
+        ]
     variants: dict[str, dict[Room, list[Row]]] = {}
     owners: dict[str, set[OwningFaculty]] = {}
     for row, room in entries:
@@ -266,12 +268,12 @@ def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequ
     return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in variants.items()]
 
 
-def name_in_building(building: str, name: str) -> str:
+def prefix_with_building(building: str, name: str) -> str:
     """Return a room's name with its building before it, and before each part of a joined room."""
     return "+".join(f"{building} {part.strip()}" for part in name.split("+"))
 
 
-def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:
+def _mark_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:
     """Mark each room named like `A12+A13` as a combination of those rooms, provided that they are also listed."""
     kept_for = {room.id: room.kept_for for room in rooms}
     result = []

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from nodes.imports.cells import whole_number, word_set, words_in
+from nodes.imports.cells import parse_whole_number, word_set, words_in
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at
 from nodes.imports.files.tables import Row
 
@@ -62,7 +62,7 @@ def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row
     """
     cells = {cell for row in rows if index not in row.displayed and (cell := cell_at(row, index))[:1].isdigit()}
     grouped = set(filter(_THOUSANDS.fullmatch, cells))
-    has_decimals = any(_DECIMAL.fullmatch(cell) and whole_number(cell) is None for cell in cells - grouped)
+    has_decimals = any(_DECIMAL.fullmatch(cell) and parse_whole_number(cell) is None for cell in cells - grouped)
     is_padded = all(cell.endswith((".000", ",000")) for cell in cells) and cells != {"1,000"}
     if not grouped or has_decimals or is_padded:
         return rows
@@ -127,7 +127,7 @@ def _is_merged_with(row: Row, previous_row: Row) -> bool:
     )
 
 
-def is_total(name: str, *, strict: bool = False) -> bool:
+def is_total_label(name: str, *, strict: bool = False) -> bool:
     """Return whether a name only says "total", as `Total:`, `Grand total` and `Total general` do.
 
     With `strict`, words that may be proper names do not count.

@@ -9,7 +9,7 @@ from typing import Final
 
 from nodes.imports.cells import is_placeholder
 from nodes.imports.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import DateParser, is_open_range, split_range, split_time
+from nodes.imports.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
 from nodes.imports.table_detection import DetectedTable
@@ -30,19 +30,24 @@ class RowDates:
         self, table: DetectedTable, first_day: date | None = None, calendar: TermCalendar | None = None
     ) -> None:
         self._table = table
-        self._date_columns = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
+        self._date_columns = sorted((*table.column_indexes(DATES), *table.extra_column_indexes(DATES)))
         self._time_columns = [
             index
             for index in table.column_indexes(HOURS, FROM, UNTIL)
-            if any(split_time(cell)[1] for cell in table.distinct_cells(index))
+            if any(split_date_and_time(cell)[1] for cell in table.distinct_cells(index))
         ]
         self.indexes = [*self._date_columns, *self._time_columns]
         self.cells = cache_by_cells(self.indexes, self._date_cells)
         self.dates = cache_by_cells(self.indexes, self._parse)
         cells = [
-            day for index in self._date_columns for cell in table.distinct_cells(index) for day in split_range(cell)
+            day
+            for index in self._date_columns
+            for cell in table.distinct_cells(index)
+            for day in split_date_range(cell)
         ]
-        cells += [cell for index in self._time_columns for cell in table.distinct_cells(index) if split_time(cell)[1]]
+        cells += [
+            cell for index in self._time_columns for cell in table.distinct_cells(index) if split_date_and_time(cell)[1]
+        ]
         if calendar is not None:
             self._parser = DateParser(cells, calendar.first + (calendar.last - calendar.first) / 2)
         else:
@@ -73,23 +78,23 @@ class RowDates:
         for row in self._table.rows if self.indexes else ():
             if self.is_single_day(row):
                 section = tuple(cell_at(row, index) for index in names)
-                days.setdefault(section, set()).add(split_time(self.cells(row)[0])[0])
+                days.setdefault(section, set()).add(split_date_and_time(self.cells(row)[0])[0])
         return 2 * sum(len(section_days) <= 2 for section_days in days.values()) > len(days)
 
     def is_single_day(self, row: Row) -> bool:
         """Return whether a row is for one day, even if its date is ambiguous."""
         cells = self.cells(row)
-        return len({split_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_date_per_row)
+        return len({split_date_and_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_date_per_row)
 
     def _date_cells(self, row: Row) -> Sequence[str]:
         cells = [cell for index in self._date_columns if not is_placeholder(cell := cell_at(row, index))]
-        days = [day for cell in cells for day in split_range(cell)]
-        return days + [cell for index in self._time_columns if split_time(cell := cell_at(row, index))[1]]
+        days = [day for cell in cells for day in split_date_range(cell)]
+        return days + [cell for index in self._time_columns if split_date_and_time(cell := cell_at(row, index))[1]]
 
     def _parse(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
         for index in self._date_columns:
-            days = split_range(cell := cell_at(row, index))
+            days = split_date_range(cell := cell_at(row, index))
             if days[1:] and self._parser.read(days[1]) < self._parser.read(days[0]):
                 raise TimeParseError("reversed_dates", cell)
         cells = self.cells(row)

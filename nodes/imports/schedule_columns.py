@@ -10,10 +10,10 @@ from itertools import islice
 from typing import Final
 
 from nodes.imports.calendar_names import fold_case, split_words
-from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
+from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
 from nodes.imports.date_columns import are_mostly_datetimes
-from nodes.imports.date_parser import is_serial_date, split_time
+from nodes.imports.date_parser import is_serial_date, split_date_and_time
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.meeting_rows import RowTimesParser, weekdays_of
 from nodes.imports.request_rows import (
@@ -55,7 +55,7 @@ _WEEK_COUNT: Final = re.compile(r"\d+(?:[.,]0+)?|(?:[6-9]|\d\d)[.,]5")
 """A number of weeks, such as `15` or `7,5`, as opposed to a list of weeks such as `1,3`."""
 
 
-def with_checked_columns(table: DetectedTable) -> DetectedTable:
+def resolve_ambiguous_columns(table: DetectedTable) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells."""
     table = replace(table, columns=_map_weekday_letters(table.columns))
     table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
@@ -73,7 +73,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
         if column.field in (GROUP, SHIFT):
             return GROUP if index == group else IGNORED
         if column.field == IGNORED:
-            return DATES if _names_date_and_time(column.title) and not table.column_indexes(DATES) else IGNORED
+            return DATES if _is_date_and_time_title(column.title) and not table.column_indexes(DATES) else IGNORED
         cells = table.distinct_cells(index)
         if column.field == DEPARTMENT:
             return PROGRAM if is_numbered else IGNORED
@@ -83,7 +83,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
             has_times = any(map(_DIGIT.search, cells)) or all(map(mentions_time, cells))
             return HOURS if has_times and not all(map(_is_number, cells)) else IGNORED
         if column.field in (FROM, UNTIL):
-            return column.field if any(split_time(cell)[1] or is_time(cell) for cell in cells) else IGNORED
+            return column.field if any(split_date_and_time(cell)[1] or is_time(cell) for cell in cells) else IGNORED
         if column.field == WEEKS and cells and all(map(_WEEK_COUNT.fullmatch, cells)):
             notes.append(Diagnostic("week_counts", (column.title,)))
             return IGNORED
@@ -117,7 +117,7 @@ def _map_titles_with_legends(table: DetectedTable) -> DetectedTable:
     return table
 
 
-def _names_date_and_time(title: str) -> bool:
+def _is_date_and_time_title(title: str) -> bool:
     """Return whether a title is like `Date and time` or `Fecha y hora`."""
     words = words_in(title)
     fields = [field_for_title(word, SECTIONS) for word in words if word not in ("and", "y", "e", "und", "et")]
@@ -208,13 +208,13 @@ def _is_number(cell: str) -> bool:
 
 
 def _is_count(cell: str) -> bool:
-    number = whole_number(cell)
+    number = parse_whole_number(cell)
     return number is not None and number <= _ROOM_COUNT_MAX
 
 
 def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnostic]:
     """Yield a warning for each ignored column that may hold the missing ends, or further meetings."""
-    for index in table.unused_indexes():
+    for index in table.unused_column_indexes():
         words, cells = words_in(table.columns[index].title), _sample_cells(table, index)
         names_times = any(field_for_title(word, SECTIONS) in (HOURS, FROM, UNTIL, *WEEKDAYS) for word in words)
         counts_hours = 2 * sum(map(_is_number, cells)) > len(cells)  # credits, of which some are ranges
@@ -222,13 +222,13 @@ def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnost
             continue
         if times := [cell for cell in cells if are_mostly_times([cell])]:
             yield Diagnostic("unused_times", (table.title(index), times[0]))
-    if lacks_ends and not table.extra_indexes(DURATION) and (ignored_times := find_ignored_times(table)):
+    if lacks_ends and not table.extra_column_indexes(DURATION) and (ignored_times := find_ignored_times(table)):
         yield Diagnostic("unused_times", ignored_times)
 
 
 def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:
     """Return the title and a cell of an ignored column that appears to contain meeting times, or None."""
-    for index in table.unused_indexes():
+    for index in table.unused_column_indexes():
         field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample_cells(table, index)
         if (field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS) and are_mostly_times(cells)) or are_mostly_datetimes(
             cells

@@ -9,16 +9,16 @@ from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
-from nodes.imports.cells import detect_conversion, means_no, words_in
+from nodes.imports.cells import detect_spreadsheet_conversion, means_no, words_in
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, truncate_for_message
-from nodes.imports.date_columns import with_date_columns
-from nodes.imports.extra_columns import with_named_extras
+from nodes.imports.date_columns import detect_date_columns
+from nodes.imports.extra_columns import mark_named_extra_columns
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.list_options import ListOptions
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
-from nodes.imports.schedule_columns import with_checked_columns, without_unusable_dates
+from nodes.imports.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
 from nodes.imports.table_detection import DetectedTable, find_table
 from nodes.imports.time_parser import TimeParseError
 from projections.rooms.domain.meeting_times import (
@@ -84,8 +84,8 @@ def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTab
             return None
         raise
     if options.columns is None:
-        table = with_checked_columns(table)
-    table = with_date_columns(with_named_extras(table), options.details.time_zone)
+        table = resolve_ambiguous_columns(table)
+    table = detect_date_columns(mark_named_extra_columns(table), options.details.time_zone)
     return without_unusable_dates(table) if options.columns is None and options.first_day is None else table
 
 
@@ -109,7 +109,7 @@ def read_sections(
         row = rows[0]
         times_text, group, problems = times_parser.typed(row), clean_text(table.cell(row, GROUP)), Diagnostics()
         has_failed_times = not times_text and _has_failed_times(table, row)
-        unreadable_time = "" if has_failed_times else _unreadable_time(table, times_parser, row)
+        unreadable_time = "" if has_failed_times else _find_unreadable_time(table, times_parser, row)
         if not (times_text or has_failed_times or unreadable_time):
             row_parser.notes.add("no_hours", rows=rows)
             continue
@@ -131,7 +131,7 @@ def read_sections(
                 row_parser.notes.add("equal", rows=duplicates)
     sections = _merge_weeks(sections)
     if not apart:
-        sections = _merge_meetings(_exclude_incomplete(table, sections, left_out), row_parser.notes)
+        sections = _merge_meetings(_exclude_incomplete_sections(table, sections, left_out), row_parser.notes)
         left_out.sort(key=lambda excluded_row: excluded_row.row.line)
     _warn_of_merged_courses(table, sections, row_parser.notes)
     return sections, left_out
@@ -180,7 +180,7 @@ def is_room_name(cell: str) -> bool:
     return not means_no(cell) and normalize_name(cell) not in _NO_ROOM
 
 
-def _unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Row) -> str:
+def _find_unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Row) -> str:
     """Return a course's text that is no time. A caption has no course, or the same text in all its merged cells."""
     text = times_parser.unreadable_time(row)
     is_course = text and not table.is_blank(row, PROGRAM) and text != table.cell(row, PROGRAM)
@@ -190,11 +190,12 @@ def _unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Ro
 def _has_failed_times(table: DetectedTable, row: Row) -> bool:
     indexes = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
     return table.may_be_damaged(row) and any(
-        (row.marks.get(index) or detect_conversion(cell_at(row, index))) in ("error", "formula") for index in indexes
+        (row.marks.get(index) or detect_spreadsheet_conversion(cell_at(row, index))) in ("error", "formula")
+        for index in indexes
     )
 
 
-def _exclude_incomplete(
+def _exclude_incomplete_sections(
     table: DetectedTable, sections: Iterable[ImportedSection], left_out: list[SkippedRow]
 ) -> Iterator[ImportedSection]:
     """Yield the sections that have no row in `left_out`, and add the rows of the others to it."""

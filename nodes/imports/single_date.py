@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.imports.calendar_names import all_languages, fold_case
+from nodes.imports.calendar_names import fold_case, load_all_languages
 from nodes.imports.date_parser import DateParser
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
@@ -91,13 +91,13 @@ def parse_dates(text: str, calendar: TermCalendar | None) -> tuple[DatedSpan, ..
     spans, times = set[DatedSpan](), ""
     for entry in reversed(_split_entries(text)):
         times = entry.times or times
-        first, last = _date_in(entry.first, calendar), _date_in(entry.last, calendar)
+        first, last = _parse_date_text(entry.first, calendar), _parse_date_text(entry.last, calendar)
         if not times:
             raise UnbookableDate("no_times", day=first)
         if last < first:
             raise UnbookableDate("reversed", first=first, last=last)
         _check_weekday(entry.weekday, first)
-        day_times = _times_of_day(times, first)
+        day_times = _parse_time_ranges(times, first)
         for offset in range((last - first).days + 1):
             spans.update((str(first + timedelta(offset)), start, end) for start, end in day_times)
             if len(spans) > DATES_MAX:
@@ -114,7 +114,7 @@ def _split_entries(text: str) -> Sequence[_Entry]:
     pieces = _SEPARATOR.split(_DASHES.sub("-", fold_case(text)))
     parts = pieces[:1]
     for separator, piece in zip(pieces[1::2], pieces[2::2], strict=True):
-        if not _is_next_date(piece, parts[-1]):
+        if not _starts_new_date(piece, parts[-1]):
             parts[-1] += separator + piece
         elif weekday := re.fullmatch(rf"(.*\d.*?)[,;] ?({_WORD})", parts[-1]):  # as in `..., Wed, Oct 14`
             parts[-1:] = weekday[1], f"{weekday[2]} {piece}"
@@ -124,7 +124,7 @@ def _split_entries(text: str) -> Sequence[_Entry]:
     return entries if len(entries) == len(parts) else ()
 
 
-def _is_next_date(piece: str, previous_text: str) -> bool:
+def _starts_new_date(piece: str, previous_text: str) -> bool:
     previous, entry = _parse_entry(previous_text), _parse_entry(piece)
     if previous is None or entry is None or not _has_month(entry.first):
         return False
@@ -147,17 +147,17 @@ def _has_month(date_text: str) -> bool:
     words = re.findall(r"[^\W\d_]{3,}", date_text)
     if not words:
         return not any(map(str.isalpha, date_text))
-    return any(language.months.find(word) for word in words for language in all_languages())
+    return any(language.months.find(word) for word in words for language in load_all_languages())
 
 
 def _check_weekday(text: str, day: date) -> None:
     if name := text.rstrip("."):
-        weekdays = {number for language in all_languages() for number in language.days.find(name)}
+        weekdays = {number for language in load_all_languages() for number in language.days.find(name)}
         if day.weekday() not in weekdays:
             raise UnbookableDate("other_weekday" if weekdays else "not_one_date", day=day, text=name)
 
 
-def _times_of_day(text: str, day: date) -> Sequence[tuple[int, int]]:
+def _parse_time_ranges(text: str, day: date) -> Sequence[tuple[int, int]]:
     """Parse times such as `10-12, 14-16` into starts and ends, in minutes since midnight."""
     weekly_text = f"{DAYS[day.weekday()]} {text}"
     days_by_times = weekdays_by_time(MeetingTimeParser([weekly_text]).read(weekly_text))
@@ -166,7 +166,7 @@ def _times_of_day(text: str, day: date) -> Sequence[tuple[int, int]]:
     return [(start * SLOT_MINUTES, end * SLOT_MINUTES) for start, end in days_by_times]
 
 
-def _date_in(date_text: str, calendar: TermCalendar | None) -> date:
+def _parse_date_text(date_text: str, calendar: TermCalendar | None) -> date:
     texts = [date_text]
     if not re.search(r"\d{4}", date_text):
         if calendar is None:

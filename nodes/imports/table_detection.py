@@ -12,7 +12,13 @@ from functools import cached_property
 from typing import Final
 
 from es.name_validation import normalize_nfc
-from nodes.imports.cells import detect_conversion, is_placeholder, labels_in, means_no, whole_number
+from nodes.imports.cells import (
+    detect_spreadsheet_conversion,
+    is_placeholder,
+    means_no,
+    parse_whole_number,
+    split_labels,
+)
 from nodes.imports.columns import (
     BUILDING,
     DAYS,
@@ -28,21 +34,21 @@ from nodes.imports.columns import (
     ColumnVocabulary,
     HeaderRow,
     cell_at,
-    column_list,
+    collapse_whitespace,
     field_for_title,
+    find_header_row,
+    format_columns_option,
     has_row_numbers,
-    header_of,
-    named_columns,
-    one_column_per_field,
-    one_line,
+    ignore_duplicate_columns,
+    parse_column_names,
     truncate_for_message,
 )
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_length
+from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_row_limit
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
-from nodes.imports.room_types import is_plain_kind, kind_of
+from nodes.imports.room_types import is_generic_room_type, kind_of
 from nodes.imports.row_cleanup import strip_zero_decimals, with_normalized_numbers
-from nodes.imports.time_parser import are_days, are_mostly_times, is_time
+from nodes.imports.time_parser import are_mostly_times, are_weekday_cells, is_time
 from projections.rooms.domain.catalog import CLASSROOM
 from projections.rooms.domain.name_matching import normalize_name
 
@@ -63,7 +69,7 @@ def find_title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: C
 
     An example is `Derslik;Kapasite` above `Z-12;40`. Preceding rows with a single cell are skipped as captions.
     """
-    number = first_full_row(rows)
+    number = find_first_multi_cell_row(rows)
     key = next((index for index, column in enumerate(columns) if column.field == vocabulary.key), 0)
     titles = {index: cell for index in range(len(rows[number].cells)) if (cell := cell_at(rows[number], index))}
     cells_below = {index: _filled_cells(rows[number + 1 :], index) for index in titles}
@@ -76,7 +82,7 @@ def find_title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: C
     return number if any(is_header) else None
 
 
-def first_full_row(rows: Sequence[Row]) -> int:
+def find_first_multi_cell_row(rows: Sequence[Row]) -> int:
     """Return the index of the first row with at least two non-empty cells, or 0 if there is none."""
     return next((index for index, row in enumerate(rows) if sum(map(bool, map(str.strip, row.cells))) > 1), 0)
 
@@ -90,7 +96,7 @@ def _has_digit(text: str) -> bool:
 
 
 def _is_data(title: str, cells_below: Sequence[str]) -> bool:
-    return whole_number(title) is not None or normalize_name(title) in map(normalize_name, cells_below)
+    return parse_whole_number(title) is not None or normalize_name(title) in map(normalize_name, cells_below)
 
 
 def _differs_from_cells(title: str, cells_below: Sequence[str]) -> bool:
@@ -100,7 +106,7 @@ def _differs_from_cells(title: str, cells_below: Sequence[str]) -> bool:
     )
 
 
-def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Sequence[str]:
+def guess_column_fields(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Sequence[str]:
     """Guess the field of each column, in file order. The guess is only shown to the user as a suggestion."""
     width = max(len(row.cells) for row in rows[:HEADER_ROWS_MAX])
     rows_below = rows[1:] or rows
@@ -112,8 +118,8 @@ def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Seque
 
         The flags are, in order: contains times, repeats values, has only numbers, has no digits (ignored for sections).
         """
-        is_number = all(whole_number(cell) is not None for cell in cells)
-        has_times = HOURS in unassigned and (are_mostly_times(cells) or are_days(cells))
+        is_number = all(parse_whole_number(cell) is not None for cell in cells)
+        has_times = HOURS in unassigned and (are_mostly_times(cells) or are_weekday_cells(cells))
         lacks_digits = HOURS not in unassigned and not any(map(_has_digit, cells))
         return has_times, 10 * len(set(cells)) < 9 * len(rows_below), is_number, lacks_digits
 
@@ -147,12 +153,12 @@ def _titled_fields(row: Row, vocabulary: ColumnVocabulary) -> Mapping[int, str]:
         return {}
     fields = {}
     for index, title in enumerate(titles):
-        if field := field_for_title(_with_separate_words(title, vocabulary), vocabulary):
+        if field := field_for_title(_split_compound_title(title, vocabulary), vocabulary):
             fields[index] = field
     return fields
 
 
-def _with_separate_words(title: str, vocabulary: ColumnVocabulary) -> str:
+def _split_compound_title(title: str, vocabulary: ColumnVocabulary) -> str:
     """Split a title that consists of two known words, such as `coursenumber`."""
     text = title.lower()
     for position in range(_WORD_CHARS_MIN, len(text) - _WORD_CHARS_MIN + 1):
@@ -165,13 +171,13 @@ def _guess_field(cells: Sequence[str], unassigned: Sequence[str]) -> str | None:
     """Guess from a column's cells which of the `unassigned` fields it holds, or return None."""
     if HOURS in unassigned and are_mostly_times(cells):
         return next((field for field in (FROM, UNTIL) if field in unassigned), None) if is_time(cells[0]) else HOURS
-    if DAYS in unassigned and are_days(cells):
+    if DAYS in unassigned and are_weekday_cells(cells):
         return DAYS
-    numbers = [whole_number(cell) for cell in cells if not is_placeholder(cell)]
+    numbers = [parse_whole_number(cell) for cell in cells if not is_placeholder(cell)]
     parsed_numbers = [number for number in numbers if number is not None]
     if parsed_numbers and len(parsed_numbers) == len(numbers):
         return _guess_count_field(max(parsed_numbers), unassigned)
-    if TYPE in unassigned and any(kind_of(cell) != CLASSROOM or is_plain_kind(cell) for cell in cells):
+    if TYPE in unassigned and any(kind_of(cell) != CLASSROOM or is_generic_room_type(cell) for cell in cells):
         return TYPE
     is_repeated = len(set(cells)) < len(cells) or len(cells) == 1
     return next((field for field in unassigned if field in _REPEATING_FIELDS), None) if is_repeated else None
@@ -215,7 +221,7 @@ class DetectedTable:
         """The cells of used columns that a spreadsheet may have damaged, as they are stored in the rows."""
         used = [index for index, column in enumerate(self.columns) if column.field != IGNORED]
         cells = {cell for index in used for cell in self._stored_cells(index)}
-        return frozenset(cell for cell in cells if detect_conversion(one_line(cell)))
+        return frozenset(cell for cell in cells if detect_spreadsheet_conversion(collapse_whitespace(cell)))
 
     def _stored_cells(self, index: int) -> Iterable[str]:
         return dict.fromkeys([row.cells[index] for row in self.rows if index < len(row.cells)])
@@ -223,7 +229,7 @@ class DetectedTable:
     def distinct_cells(self, index: int) -> Collection[str]:
         """Return the different values of a column in file order, without empty cells and placeholders."""
         if index not in self._distinct_cell_cache:
-            cells = dict.fromkeys(map(one_line, self._stored_cells(index)))
+            cells = dict.fromkeys(map(collapse_whitespace, self._stored_cells(index)))
             self._distinct_cell_cache[index] = [cell for cell in cells if not is_placeholder(cell)]
         return self._distinct_cell_cache[index]
 
@@ -275,7 +281,7 @@ class DetectedTable:
         text = self.cell(row, field)
         if is_placeholder(text):
             return None
-        number = whole_number(text)
+        number = parse_whole_number(text)
         if number is None or number > maximum:
             problems.add("bad_number", field, repr(text), str(maximum), rows=[row])
             return -1
@@ -287,7 +293,7 @@ class DetectedTable:
         for index in self.column_indexes(LABELS):
             label, text = self.columns[index].label, normalize_nfc("".join(row.cells[index : index + 1]))
             if label is None:
-                result += labels_in(text)
+                result += split_labels(text)
             elif not means_no(text.strip()):
                 result.append(label)
         return result
@@ -298,11 +304,11 @@ class DetectedTable:
             self._index_cache[fields] = [index for index, column in enumerate(self.columns) if column.field in fields]
         return self._index_cache[fields]
 
-    def extra_indexes(self, *fields: str) -> Sequence[int]:
+    def extra_column_indexes(self, *fields: str) -> Sequence[int]:
         """Return the indexes of the extra columns for any of the fields in `fields`."""
         return sorted(index for index, field in self.extra_fields.items() if field in fields)
 
-    def unused_indexes(self) -> Sequence[int]:
+    def unused_column_indexes(self) -> Sequence[int]:
         """Return the indexes of the columns that are not read at all."""
         return [index for index in self.column_indexes(IGNORED) if index not in self.extra_fields]
 
@@ -320,7 +326,7 @@ class DetectedTable:
             if column.field == IGNORED:
                 continue
             text = cell_at(row, index)
-            cell_mark = row.marks.get(index) or detect_conversion(text)
+            cell_mark = row.marks.get(index) or detect_spreadsheet_conversion(text)
             if cell_mark == "error":
                 result.append(Diagnostic(cell_mark, (column.field, text, row.address(index)), (row.line,), row.sheet))
             elif cell_mark == "formula" or (cell_mark is not None and index in checked_columns):
@@ -357,7 +363,7 @@ def find_table(
                 error.diagnostic, error.sheets = error.diagnostic._replace(sheet=table.sheet), other_sheets
             raise
     detected = detected_tables[0] if len(tables) == 1 else _join_sheets(tables, detected_tables)
-    check_length(detected.rows)
+    check_row_limit(detected.rows)
     notes = [*detected.notes]
     if other_sheets and set(sheets) <= {ALL_SHEETS}:
         notes.append(Diagnostic("sheets", (", ".join(selected_sheets), ", ".join(other_sheets))))
@@ -372,11 +378,11 @@ def select_tables(
     source: DecodedFile, vocabulary: ColumnVocabulary, sheets: Sequence[str]
 ) -> tuple[Sequence[Table], Sequence[str]]:
     """Return the tables to read and, unless the user chose the sheets, the other sheets with the same columns."""
-    tables = [_sheet_named(name, source) for name in dict.fromkeys(sheets) if name != ALL_SHEETS]
+    tables = [_find_sheet(name, source) for name in dict.fromkeys(sheets) if name != ALL_SHEETS]
     if tables and ALL_SHEETS not in sheets:
         return tables, ()
     tables = tables or [
-        max(source.tables, key=lambda table: _rank_table(table, header_of(table, vocabulary), vocabulary))
+        max(source.tables, key=lambda table: _table_sort_key(table, find_header_row(table, vocabulary), vocabulary))
     ]
     similar = [
         other.sheet
@@ -394,10 +400,12 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
     The order and language of known titles may differ, and one sheet may have additional known columns. Unknown titles
     must match: a timetable that has columns for room and capacity is not a list of rooms.
     """
-    headers = [header for table in (first_table, second_table) if (header := header_of(table, vocabulary)) is not None]
+    headers = [
+        header for table in (first_table, second_table) if (header := find_header_row(table, vocabulary)) is not None
+    ]
     if not headers:
         first, second = (
-            [*filter(None, map(normalize_name, table.rows[first_full_row(table.rows)].cells))]
+            [*filter(None, map(normalize_name, table.rows[find_first_multi_cell_row(table.rows)].cells))]
             for table in (first_table, second_table)
         )
         return first == second
@@ -423,7 +431,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
     )
 
 
-def _sheet_named(name: str, source: DecodedFile) -> Table:
+def _find_sheet(name: str, source: DecodedFile) -> Table:
     """Return the sheet with this name, ignoring case and accents, or raise `InvalidImportFile`."""
     for table in source.tables:
         if table.sheet is not None and normalize_name(table.sheet) == normalize_name(name):
@@ -466,24 +474,24 @@ def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Con
 
 
 def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | None) -> DetectedTable:
-    header = header_of(table, vocabulary)
+    header = find_header_row(table, vocabulary)
     notes = []
     if header is None and column_names is not None:
-        header = _unknown_header(table.rows, column_names, vocabulary)
+        header = _find_unrecognized_header(table.rows, column_names, vocabulary)
         if header is not None:
             notes.append(Diagnostic("titles", (vocabulary.key,), (table.rows[header.row_index].line,)))
     rows = table.rows if header is None else table.rows[header.row_index + 1 :]
-    check_length(rows, is_truncated=table.is_truncated)
+    check_row_limit(rows, is_truncated=table.is_truncated)
     rows = strip_zero_decimals(rows)
     if column_names is not None:
-        columns = named_columns(column_names, header, vocabulary)
+        columns = parse_column_names(column_names, header, vocabulary)
     elif header is None:
         raise _no_header_error(table.rows, vocabulary)
     else:
-        columns = one_column_per_field(header.columns, rows, vocabulary.repeatable)
+        columns = ignore_duplicate_columns(header.columns, rows, vocabulary.repeatable)
     if all(column.field != vocabulary.key for column in columns):
         titles = truncate_for_message(", ".join(column.title for column in columns if column.title))
-        raise InvalidImportFile(Diagnostic("no_column", (vocabulary.key, titles)), column_list(columns))
+        raise InvalidImportFile(Diagnostic("no_column", (vocabulary.key, titles)), format_columns_option(columns))
     if header is not None and table.sheet is None:
         width = max(len(columns), len(table.rows[header.row_index].cells))
         if lines := tuple(row.line for row in rows if any(map(str.strip, row.cells[width:]))):
@@ -493,7 +501,7 @@ def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | 
     return DetectedTable(columns, rows, [*notes, *_ambiguous_key_notes(titled, columns, vocabulary.key)])
 
 
-def _rank_table(table: Table, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> tuple[bool, bool, int]:
+def _table_sort_key(table: Table, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> tuple[bool, bool, int]:
     """Return a sort key that prefers tables with the required column, then with a header, then with even rows.
 
     The candidates for a text file differ only in the separator used to split it.
@@ -510,9 +518,9 @@ def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], ke
         yield Diagnostic("names", (key, title, ", ".join(other_titles)))
 
 
-def _unknown_header(rows: Sequence[Row], column_names: str, vocabulary: ColumnVocabulary) -> HeaderRow | None:
+def _find_unrecognized_header(rows: Sequence[Row], column_names: str, vocabulary: ColumnVocabulary) -> HeaderRow | None:
     """Return the header row of a table whose columns the user specified, or None if the first row may be data."""
-    index = find_title_row(rows, named_columns(column_names, None, vocabulary), vocabulary)
+    index = find_title_row(rows, parse_column_names(column_names, None, vocabulary), vocabulary)
     if index is None:
         return None
     return HeaderRow(index, [Column(cell_at(rows[index], column), IGNORED) for column in range(len(rows[index].cells))])
@@ -520,6 +528,6 @@ def _unknown_header(rows: Sequence[Row], column_names: str, vocabulary: ColumnVo
 
 def _no_header_error(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> InvalidImportFile:
     """Build the error for a table without a recognized header, quoting the first row that could be one."""
-    index = first_full_row(rows)
+    index = find_first_multi_cell_row(rows)
     values = str(rows[index].line), truncate_for_message(",".join(rows[index].cells))
-    return InvalidImportFile(Diagnostic("no_header", values), ",".join(proposed_columns(rows[index:], vocabulary)))
+    return InvalidImportFile(Diagnostic("no_header", values), ",".join(guess_column_fields(rows[index:], vocabulary)))

@@ -74,7 +74,7 @@ def are_weekday_initials(letters: str) -> bool:
     return len(letters) > FRIDAY and any(week.startswith(fold_for_search(letters)) for week in _WEEKS)
 
 
-def are_days(cells: Sequence[str]) -> bool:
+def are_weekday_cells(cells: Sequence[str]) -> bool:
     """Return whether every cell contains weekdays and no times."""
     texts = list(map(_normalize, cells))
     if any(re.search(r"\d", text) for text in texts):
@@ -100,12 +100,12 @@ class MeetingTimeParser:
         self._is_typed_input = titles is None
         days = [_RANGE.sub("\n", text).split("\n")[:-1] for text in texts]
         if titles is None or all(map(_AS_EXPORTED.fullmatch, compress(cells, days))):
-            self._weekdays = WeekdayParser(days, list(BUILT_IN_DAYS))
+            self._weekday_parser = WeekdayParser(days, list(BUILT_IN_DAYS))
         else:
             doubtful = {word.lower() for cell in cells for word in _TWO_LETTERS.findall(cell)}
-            self._weekdays = WeekdayParser(days, languages_of_titles(titles), doubtful)
+            self._weekday_parser = WeekdayParser(days, languages_of_titles(titles), doubtful)
         ranges = [meeting for text in texts for meeting in _RANGE.finditer(text)]
-        lacks_pm = any(_may_be_pm(meeting, EARLIEST) for meeting in ranges)
+        lacks_pm = any(_may_lack_pm(meeting, EARLIEST) for meeting in ranges)
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
         self._earliest_start = _EARLY if lacks_pm and not has_24_hours else EARLIEST
 
@@ -119,12 +119,12 @@ class MeetingTimeParser:
         meetings = set[tuple[int, int]]()
         for match in _RANGE.finditer(text):
             preceding_text = text[position : match.start()]
-            days = self._weekdays.read(preceding_text) or days
+            days = self._weekday_parser.read(preceding_text) or days
             if not days or re.search(r"\d", preceding_text):
                 raise TimeParseError("no_hours_there")
-            start, end = _start_and_end(match)
+            start, end = _parse_start_and_end(match)
             if not is_exported:
-                self._check_plausible(match)
+                self._check_am_pm_plausible(match)
             if not start < end <= 2 * _NOON:
                 raise TimeParseError("ends_first")
             slots = start // SLOT_MINUTES, -(-end // SLOT_MINUTES)
@@ -142,18 +142,18 @@ class MeetingTimeParser:
         """Return whether a cell names days before its first time range."""
         first_range = _RANGE.search(text := _normalize(cell))
         try:
-            return first_range is not None and bool(self._weekdays.read(text[: first_range.start()]))
+            return first_range is not None and bool(self._weekday_parser.read(text[: first_range.start()]))
         except TimeParseError:
             return False
 
     def days_in(self, cell: str) -> Sequence[int]:
         """Return the days in a cell without times, or raise `TimeParseError`."""
-        return self._weekdays.read(_normalize(cell))
+        return self._weekday_parser.read(_normalize(cell))
 
-    def _check_plausible(self, match: re.Match[str]) -> None:
+    def _check_am_pm_plausible(self, match: re.Match[str]) -> None:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
-        start, end = _start_and_end(match)
-        if _may_be_pm(match, self._earliest_start):
+        start, end = _parse_start_and_end(match)
+        if _may_lack_pm(match, self._earliest_start):
             as_typed, afternoon_range = _format_range(match, 0), _format_range(match, 12)
             if start < EARLIEST:
                 raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
@@ -177,16 +177,16 @@ def _format_minutes(start: int, end: int) -> str:
 
 
 def _normalize(cell: str) -> str:
-    text = _DASHES.sub("-", fold_case(_NUMBERED_DAY.sub(_day_name, _NOON_WORD.sub("12:00pm", cell))))
+    text = _DASHES.sub("-", fold_case(_NUMBERED_DAY.sub(_spell_out_numbered_day, _NOON_WORD.sub("12:00pm", cell))))
     return _UNITS.sub("", _AM_PM.sub(r"\1m", text))
 
 
-def _day_name(match: re.Match[str]) -> str:
+def _spell_out_numbered_day(match: re.Match[str]) -> str:
     """Spell out a numbered day such as Portuguese `2ª` or Vietnamese `Thứ 2`, so that it is not taken for a time."""
     return f" {_PORTUGUESE_DAYS[int(match[1]) - 2]}" if match[1] else f"thứ {_VIETNAMESE_DAYS[int(match[2]) - 2]} "
 
 
-def _start_and_end(match: re.Match[str]) -> tuple[int, int]:
+def _parse_start_and_end(match: re.Match[str]) -> tuple[int, int]:
     """Return the start and end of a time range in minutes since midnight.
 
     If only one of them has `am` or `pm`, the other is placed in the half of the day that gives the shorter meeting.
@@ -207,9 +207,9 @@ def _start_and_end(match: re.Match[str]) -> tuple[int, int]:
     return start, end
 
 
-def _may_be_pm(match: re.Match[str], earliest: int) -> bool:
+def _may_lack_pm(match: re.Match[str], earliest: int) -> bool:
     """Return whether `pm` may be missing: the range has no `am` or `pm` and starts too early for a class."""
-    start, end = _start_and_end(match)
+    start, end = _parse_start_and_end(match)
     return not match[3] and not match[6] and start < earliest and end <= _NOON
 
 
@@ -231,7 +231,7 @@ def mentions_time(text: str) -> bool:
 
 
 @lru_cache(maxsize=4_096)
-def parse_lone_start(text: str) -> int | None:
+def parse_start_without_end(text: str) -> int | None:
     """Return the minutes since midnight of a start that has no end, such as `Mo 9:00`, or None for any other text."""
     match = _START.fullmatch(_normalize(text))
     if match is None:
@@ -241,7 +241,7 @@ def parse_lone_start(text: str) -> int | None:
 
 
 def are_mostly_start_times(cells: Collection[str]) -> bool:
-    return 2 * sum(parse_lone_start(cell) is not None for cell in cells) > len(cells)
+    return 2 * sum(parse_start_without_end(cell) is not None for cell in cells) > len(cells)
 
 
 def is_time(cell: str) -> bool:

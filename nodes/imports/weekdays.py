@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
-from nodes.imports.calendar_names import BUILT_IN, Language, all_languages, split_words
+from nodes.imports.calendar_names import BUILT_IN, Language, load_all_languages, split_words
 from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.diagnostics import Diagnostic
 from projections.rooms.domain.meeting_times import DAYS
@@ -134,7 +134,7 @@ class WeekdayParser:
         ):
             self._days_by_word.update(language_match.meanings)
         elif self._word_counts:
-            self._two_word_names = {phrase for language in all_languages() for phrase in language.days.phrases}
+            self._two_word_names = {phrase for language in load_all_languages() for phrase in language.days.phrases}
             self._word_counts = self._count_words()
             self._choose_languages()
 
@@ -209,20 +209,22 @@ class WeekdayParser:
         """
         remaining, may_mix = set(self._word_counts), True
         while remaining:
-            language_matches = [self._match_language(language, remaining) for language in all_languages()]
+            language_matches = [self._match_language(language, remaining) for language in load_all_languages()]
             best = _best_matches(language_matches)
             if not best:
                 return
             preferred_reading = self._preferred_match(best) or _only_exact_match(best)
             best = best if preferred_reading is None else [preferred_reading]
             is_majority = 2 * len(best[0].meanings) > len(self._word_counts)
-            remaining -= self._accept_meanings(best, is_majority=is_majority, may_mix=may_mix)
+            remaining -= self._record_likely_meanings(best, is_majority=is_majority, may_mix=may_mix)
             codes = {language_match.language for language_match in best}
             may_mix = may_mix and not (is_majority and codes.isdisjoint(BUILT_IN))
             if is_majority:
-                self._add_conjunctions([language for language in all_languages() if language.code in codes])
+                self._treat_conjunctions_as_days(
+                    [language for language in load_all_languages() if language.code in codes]
+                )
 
-    def _accept_meanings(
+    def _record_likely_meanings(
         self, language_matches: Sequence[_LanguageMatch], *, is_majority: bool, may_mix: bool
     ) -> set[str]:
         """Record the meanings that are unlikely to be coincidences, and return all words that the readings know."""
@@ -236,7 +238,7 @@ class WeekdayParser:
                 self._days_by_word[word] = {days for reading in matching_readings for days in reading.meanings[word]}
         return words
 
-    def _add_conjunctions(self, languages: Sequence[Language]) -> None:
+    def _treat_conjunctions_as_days(self, languages: Sequence[Language]) -> None:
         """Read `to` and `e` as days wherever they appear, if they are days in the column's language."""
         for word in ("to", "e"):
             if all(language.days.find(word) for language in languages):
@@ -248,29 +250,29 @@ class WeekdayParser:
         # A word with two meanings, such as Turkish `pa`, is not the day that the column spells differently elsewhere.
         unambiguous_days = {days for candidates in meanings.values() if len(candidates) == 1 for days in candidates}
         meanings = {word: candidates - unambiguous_days or candidates for word, candidates in meanings.items()}
-        codes = self._letter_codes(language, [word for word in words if word not in meanings])
+        codes = self._parse_letter_codes(language, [word for word in words if word not in meanings])
         meanings.update({word: {days} for word, days in codes.items()})
         completed = [word for word in words if meanings and word not in meanings and language.days.find_by_prefix(word)]
         meanings.update({word: {(day,) for day in language.days.find_by_prefix(word)} for word in completed})
         return _LanguageMatch(language.code, meanings, codes, completed)
 
-    def _letter_codes(self, language: Language, words: Sequence[str]) -> Mapping[str, tuple[int, ...]]:
+    def _parse_letter_codes(self, language: Language, words: Sequence[str]) -> Mapping[str, tuple[int, ...]]:
         """Return the days of each word that is a letter code, unless the column does not appear to use codes."""
-        codes = {word: days for word in words if (days := _split_code(word, language.code))}
+        codes = {word: days for word in words if (days := _parse_letter_code(word, language.code))}
         if len(codes) < len(self._word_counts) and not any(map(_is_ascending, codes.values())):
             return {}  # among day names, `sal` is a typo rather than Saturday and Monday
-        if codes and (strays := self._stray_words(language)):
+        if codes and (strays := self._find_non_code_words(language)):
             for word in codes:  # the error names a word of the language that fits best
                 self._refused_codes[word] = min(self._refused_codes.get(word, strays), strays, key=len)
             return {}
         return codes
 
-    def _stray_words(self, language: Language) -> Sequence[str]:
+    def _find_non_code_words(self, language: Language) -> Sequence[str]:
         """Return the words, if any, which show that the column does not consist of the language's letter codes."""
         strays = [
             word
             for word in self._word_counts
-            if not (_split_code(word, language.code) or language.days.find_by_prefix(word))
+            if not (_parse_letter_code(word, language.code) or language.days.find_by_prefix(word))
             and not any(other.days.find(word) for other in BUILT_IN.values())
         ]
         is_rare = sum(self._word_counts[word] for word in strays) <= _STRAY_SHARE * self._word_counts.total()
@@ -316,7 +318,7 @@ def _only_exact_match(language_matches: Sequence[_LanguageMatch]) -> _LanguageMa
 
     For example, `Ma` and `Mi` are Spanish rather than the Icelandic `má` and `mi`.
     """
-    names = {language.code: language.days for language in all_languages()}
+    names = {language.code: language.days for language in load_all_languages()}
     exact = [
         language_match
         for language_match in language_matches
@@ -333,7 +335,7 @@ def _only_exact_match(language_matches: Sequence[_LanguageMatch]) -> _LanguageMa
     return common if common and all(reading.meanings == common.meanings for reading in exact) else None
 
 
-def _split_code(word: str, language: str) -> tuple[int, ...]:
+def _parse_letter_code(word: str, language: str) -> tuple[int, ...]:
     """Return the days of a letter code such as `mwf`, or () if the word is not a code in this language."""
     letters = _LETTER_CODES.get(language)
     if letters is None:
@@ -352,7 +354,7 @@ def weekdays_of_titles(titles: Sequence[str]) -> Mapping[str, int]:
     """
     language_matches = [
         {title: min(days) for title in titles if len(days := language.days.find(" ".join(split_words(title)))) == 1}
-        for language in all_languages()
+        for language in load_all_languages()
     ]
     best = max(language_matches, key=len)
     is_clear = all(other == best for other in language_matches if len(other) == len(best))

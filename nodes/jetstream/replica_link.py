@@ -78,7 +78,7 @@ class JetStreamLink:
         self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._loop.register(self._inbox_fd, self._drain_inbox)
         self._stream = LogStream(self._jetstream_config, self._name, self._on_error)
-        self._position, self._is_position_verified = START, False
+        self._stream_position, self._is_position_verified = START, False
         self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
         self._background_tasks: list[asyncio.Task[None]] = []
         self._thread_loop = asyncio.new_event_loop()
@@ -242,25 +242,27 @@ class JetStreamLink:
             self._put_in_inbox((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
-        position, batch_stamp = self._position, decode_stamp(frame.batch)
+        position, batch_stamp = self._stream_position, decode_stamp(frame.batch)
         is_next = decode_prev_hash(frame.batch) == position.hash
         if is_next and await self._retry(self._stream.append, frame.batch, position.position):
-            self._position = StreamPosition(position.position + 1, batch_stamp.last_seq, batch_stamp.hash)
+            self._stream_position = StreamPosition(position.position + 1, batch_stamp.last_seq, batch_stamp.hash)
             return Ack(self._cluster_id, frame.sender_epoch, ENGINE, batch_stamp.last_seq, batch_stamp.hash)
         self._is_position_verified = False
         return Outdated(self._cluster_id, frame.sender_epoch)
 
     async def _read(self, fetch: Fetch) -> Batches:
-        position = self._position
+        position = self._stream_position
         if position.hash != fetch.hash or not self._is_position_verified:
             self._is_position_verified = True
             position = await self._retry(self._stream.find, fetch.after_seq)
         batches, remaining_count = await self._retry(self._stream.read, position.position)
-        self._position = position
+        self._stream_position = position
         if batches:
             batch_stamp = decode_stamp(batches[-1])
-            self._position = StreamPosition(position.position + len(batches), batch_stamp.last_seq, batch_stamp.hash)
-        last_seq = self._position.seq
+            self._stream_position = StreamPosition(
+                position.position + len(batches), batch_stamp.last_seq, batch_stamp.hash
+            )
+        last_seq = self._stream_position.seq
         return Batches(
             cluster_id=self._cluster_id,
             epoch=fetch.epoch,

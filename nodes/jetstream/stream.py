@@ -92,8 +92,8 @@ class LogStream:
                 no_echo=True,
                 **options,
             )
-            _require_version(client)
-            _require_payload(client, MESSAGE_BYTES_MAX)
+            _require_server_version(client)
+            _check_max_payload(client, MESSAGE_BYTES_MAX)
         except BaseException:
             with suppress(OSError):
                 await client.close()
@@ -139,7 +139,9 @@ class LogStream:
         batch has that position, or that message `after` does not exist. Raise ConfigError if the batch is too large.
         """
         headers = {"Nats-Expected-Last-Sequence": str(after)}
-        _require_payload(self.nats, len(data) + HEADER_BYTES_MAX)  # NATS closes the connection on an oversized message
+        _check_max_payload(
+            self.nats, len(data) + HEADER_BYTES_MAX
+        )  # NATS closes the connection on an oversized message
         try:
             await self._jetstream.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
             return True
@@ -210,7 +212,7 @@ class LogStream:
             await answers.unsubscribe()
 
 
-def _require_version(client: Client) -> None:
+def _require_server_version(client: Client) -> None:
     version = client.connected_server_version
     if (version.major, version.minor, version.patch) < OLDEST_VERSION:
         minimum_version = ".".join(map(str, OLDEST_VERSION))
@@ -219,7 +221,7 @@ def _require_version(client: Client) -> None:
         )
 
 
-def _require_payload(client: Client, size_bytes: int) -> None:
+def _check_max_payload(client: Client, size_bytes: int) -> None:
     if client.max_payload < size_bytes:
         reason = f"NATS's max_payload is {client.max_payload} bytes; raise it to at least {size_bytes}"
         raise ConfigError("engine.urls", reason)

@@ -29,7 +29,7 @@ _DEFAULTS: Final = {"persist_mode": "default", "no_ack": False, "sealed": False,
 def check_stream(info: Mapping[str, Any]) -> None:
     """Raise ConfigError if a stream can lose events, has lost some, or is unusable. `info` is NATS's stream info."""
     config, state = info["config"], info["state"]
-    if problems := "; ".join(_wrong_settings(config)):
+    if problems := "; ".join(_find_wrong_settings(config)):
         raise ConfigError("engine.stream", f"the stream {config['name']!r} must have {problems}")
     if state["messages"] < state["last_seq"]:
         raise ConfigError(
@@ -39,7 +39,7 @@ def check_stream(info: Mapping[str, Any]) -> None:
         )
 
 
-def _wrong_settings(config: Mapping[str, Any]) -> Iterator[str]:
+def _find_wrong_settings(config: Mapping[str, Any]) -> Iterator[str]:
     settings = {**_DEFAULTS, **config, "max_age": config["max_age"] / 1e9}  # NATS reports nanoseconds
     expected_settings: dict[str, object] = {**REQUIRED, **_DEFAULTS, "subjects": [f"{config['name']}.log"]}
     if not config.get("discard_new_per_subject") and config["max_msgs_per_subject"] > 0:

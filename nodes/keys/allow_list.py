@@ -16,7 +16,7 @@ from nodes.keys.public_keys import (
     KeysError,
     PublicKeys,
     allowed_directory,
-    load_allowed,
+    load_allowed_key,
     public_key_file_name,
 )
 
@@ -177,7 +177,7 @@ def _file_version(entry: os.DirEntry[str]) -> _FileVersion:
 
 def _load_or_error(path: Path, owners: Collection[int]) -> PublicKeys | str:
     try:
-        public_keys = load_allowed(path, owners)
+        public_keys = load_allowed_key(path, owners)
     except KeysError as error:
         return str(error)
     name = public_key_file_name(public_keys)

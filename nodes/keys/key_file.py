@@ -14,7 +14,7 @@ from stat import S_IMODE, S_ISREG
 from typing import Final
 
 from es.errors import EsError
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 from nodes.config.text_encoding import decode_text
 
 FILE_BYTES_MAX: Final = 4 << 10
@@ -49,7 +49,7 @@ def malformed_key_error(path: Path, reason: str) -> KeysDamaged:
     return KeysDamaged(f"{path} is not a valid key file: {reason}")
 
 
-def check_private(path: Path, status: os.stat_result) -> None:
+def check_private_permissions(path: Path, status: os.stat_result) -> None:
     """Raise KeysError unless the file or directory belongs to this user and is inaccessible to others.
 
     Root may use files that belong to any user.
@@ -69,7 +69,7 @@ def read(path: Path) -> tuple[os.stat_result, bytes]:
     Only regular files are accepted, because reading a pipe or a device could block forever.
     """
     try:
-        descriptor = open_file(path, os.O_RDONLY | os.O_NONBLOCK)
+        descriptor = open_with_spare_descriptor(path, os.O_RDONLY | os.O_NONBLOCK)
         with os.fdopen(descriptor, "rb") as file:
             status = os.fstat(descriptor)
             if not S_ISREG(status.st_mode):
@@ -100,7 +100,7 @@ def decode_z85(text: bytes) -> bytes:
     return b85decode(text.translate(_B85_OF_Z85))
 
 
-def z85_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
+def parse_z85_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
     """Validate the CURVE key in field `name` and return its 40 Z85 characters. Raises KeysError."""
     text = fields[name].encode()
     with suppress(ValueError):  # a group of five characters can overflow four bytes
@@ -109,7 +109,7 @@ def z85_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
     raise malformed_key_error(path, f"{name} must be a key in Z85, 40 characters")
 
 
-def ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
+def parse_ed25519_key(path: Path, fields: Mapping[str, str], name: str) -> bytes:
     """Decode the 32-byte hexadecimal key in field `name`. Raises KeysError."""
     text = fields[name]
     with suppress(ValueError):

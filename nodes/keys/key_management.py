@@ -27,13 +27,13 @@ from nodes.keys.public_keys import (
     CREATED_FORMAT,
     KeysError,
     PublicKeys,
-    allowed_files,
+    add_to_allow_list,
     file_name,
     is_principal_revoked,
+    list_allow_list_files,
     new_keys,
-    remove_allowed,
-    save_allowed,
-    save_public,
+    remove_from_allow_list,
+    save_public_key,
 )
 from nodes.keys.secret_keys import (
     finish_key_change,
@@ -89,7 +89,7 @@ def create_missing_keys(directory: Path, owners: Collection[Principal]) -> None:
             _create_keys(directory, owner, allow_list)
 
 
-def without_allowed_key(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
+def principals_without_allowed_key(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
     """Return the principals that have no allowed key on this host. Processes that depend on them wait."""
     allow_list = AllowList(directory)
     return tuple(owner for owner in owners if allow_list.newest(owner) is None)
@@ -116,7 +116,9 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
     with lock_key_directory(directory):
         old_fingerprint = _current_fingerprint(directory, owner)
         public_keys = _create_keys(directory, owner, AllowList(directory))
-        revoked_keys = () if keep_old or old_fingerprint is None else remove_allowed(directory, owner, old_fingerprint)
+        revoked_keys = (
+            () if keep_old or old_fingerprint is None else remove_from_allow_list(directory, owner, old_fingerprint)
+        )
         other_fingerprints = tuple(
             key for key in _allowed_fingerprints(directory, owner) if key != public_keys.fingerprint
         )
@@ -135,7 +137,7 @@ def allow_key(directory: Path, public_keys: PublicKeys) -> tuple[str, ...]:
                 f"cannot allow key {public_keys.fingerprint} for {public_keys.principal}: "
                 f"it already belongs to {holder}"
             )
-        save_allowed(directory, public_keys)
+        add_to_allow_list(directory, public_keys)
         return tuple(
             key for key in _allowed_fingerprints(directory, public_keys.principal) if key != public_keys.fingerprint
         )
@@ -150,11 +152,11 @@ def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = Non
         return ()
     with lock_key_directory(directory):
         finish_key_change(directory, owner)
-        return remove_allowed(directory, owner, fingerprint)
+        return remove_from_allow_list(directory, owner, fingerprint)
 
 
 def _owners_without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
-    allowed_names = {name for name, _ in allowed_files(directory)}
+    allowed_names = {name for name, _ in list_allow_list_files(directory)}
     unique = dict.fromkeys(owners)
     missing_owners = [
         owner for owner in unique if file_name(owner) not in allowed_names and not has_secret(directory, owner)
@@ -163,7 +165,7 @@ def _owners_without_keys(directory: Path, owners: Iterable[Principal]) -> list[P
 
 
 def _allowed_fingerprints(directory: Path, owner: Principal) -> tuple[str, ...]:
-    return tuple(key for name, key in allowed_files(directory) if name == file_name(owner))
+    return tuple(key for name, key in list_allow_list_files(directory) if name == file_name(owner))
 
 
 def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
@@ -181,13 +183,13 @@ def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
 def _create_keys(directory: Path, owner: Principal, allow_list: AllowList, *, let_in: bool = True) -> PublicKeys:
     keys = new_keys(owner, next_creation_time(allow_list.newest(owner)))
     if not let_in:
-        save_public(directory, keys.public)
+        save_public_key(directory, keys.public)
         save_secret(directory, keys)
         return keys.public
     finish_key_change(directory, owner)
     stage_secret(directory, keys)
     try:
-        save_allowed(directory, keys.public)  # the commit point: the owner and its peers switch to the new key
+        add_to_allow_list(directory, keys.public)  # the commit point: the owner and its peers switch to the new key
     finally:
         finish_key_change(directory, owner)
     return keys.public

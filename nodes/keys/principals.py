@@ -81,7 +81,7 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
     kind, colon, name = text.partition(":")
     principal_kind = (kinds or _BUILT_IN).get(kind)
     if principal_kind is None and kinds is None and kind.isascii() and kind.isalpha() and kind.islower():
-        principal_kind = PrincipalKind(_is_any_name, f"{kind}:NAME")
+        principal_kind = PrincipalKind(_is_valid_principal_name, f"{kind}:NAME")
     if principal_kind is None:
         raise ValueError(f"{text!r} is not a principal: it must start with one of {', '.join(kinds or _BUILT_IN)}")
     if bool(colon) != bool(name) or not principal_kind.is_name(name):
@@ -89,7 +89,7 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
     return Principal(kind, name)
 
 
-def _is_any_name(name: str) -> bool:
+def _is_valid_principal_name(name: str) -> bool:
     """Return whether this is a valid name (the part after the colon) for a principal that an application defines.
 
     Names can be hierarchical: `3/17` is a member of `3`, and `3/*` means all its members.

@@ -30,13 +30,13 @@ from nodes.keys.key_file import (
     ED25519_BYTES,
     create_marker_file,
     decode_z85,
-    ed25519_key,
     flush_directory,
     malformed_key_error,
+    parse_ed25519_key,
     parse_fields,
+    parse_z85_key,
     read,
     store,
-    z85_key,
 )
 from nodes.keys.key_file import KeysError as KeysError
 from nodes.keys.principals import Kinds, Principal, principal
@@ -157,7 +157,7 @@ def public_directory(directory: Path) -> Path:
 # --- reading
 
 
-def load_public(path: Path, kinds: Kinds | None = None) -> PublicKeys:
+def load_public_key(path: Path, kinds: Kinds | None = None) -> PublicKeys:
     """Load a public key file whose principal is of one of `kinds` (None accepts any).
 
     Raises KeysError if the file is missing, invalid or world-writable.
@@ -168,7 +168,7 @@ def load_public(path: Path, kinds: Kinds | None = None) -> PublicKeys:
     return _parse_public(path, data, kinds)
 
 
-def load_allowed(path: Path, owners: Collection[int]) -> PublicKeys:
+def load_allowed_key(path: Path, owners: Collection[int]) -> PublicKeys:
     """Load a file of the allow-list.
 
     Raises KeysError if the file is missing, invalid, or writable by users other than `owners`.
@@ -190,9 +190,9 @@ def _parse_public(path: Path, data: bytes, kinds: Kinds | None = None) -> Public
     if "curve_secret" in fields:
         raise KeysError(f"{path} contains a secret key, which must not be shared; use the public key file instead")
     check_field_names(path, fields, "curve_public", "signing_public")
-    owner = principal_in(path, fields, kinds)
-    signing = ed25519_key(path, fields, "signing_public") if owner.kind == SIGNING_KIND else None
-    return PublicKeys(owner, z85_key(path, fields, "curve_public"), signing, fields["created"])
+    owner = parse_principal_field(path, fields, kinds)
+    signing = parse_ed25519_key(path, fields, "signing_public") if owner.kind == SIGNING_KIND else None
+    return PublicKeys(owner, parse_z85_key(path, fields, "curve_public"), signing, fields["created"])
 
 
 def check_field_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
@@ -206,7 +206,7 @@ def check_field_names(path: Path, fields: Mapping[str, str], *keys: str) -> None
         raise malformed_key_error(path, f"it must have {', '.join(sorted(expected_keys))} and nothing else")
 
 
-def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = None) -> Principal:
+def parse_principal_field(path: Path, fields: Mapping[str, str], kinds: Kinds | None = None) -> Principal:
     """Return the principal named in a key file. Raises KeysError if it or the `created` time is invalid."""
     try:
         owner = principal(fields["principal"], kinds)
@@ -227,7 +227,7 @@ def _signing_public_key(seed: bytes) -> bytes:
 # --- writing
 
 
-def save_allowed(directory: Path, public_keys: PublicKeys) -> None:
+def add_to_allow_list(directory: Path, public_keys: PublicKeys) -> None:
     """Add a key to the allow-list. Raises KeysError if the list is full, or OSError."""
     allowed_dir, name = allowed_directory(directory), public_key_file_name(public_keys)
     with suppress(FileNotFoundError):
@@ -240,18 +240,18 @@ def save_allowed(directory: Path, public_keys: PublicKeys) -> None:
     (revoked_directory(directory) / file_name(public_keys.principal)).unlink(missing_ok=True)
 
 
-def save_public(directory: Path, public_keys: PublicKeys) -> None:
+def save_public_key(directory: Path, public_keys: PublicKeys) -> None:
     """Store a public key for copying to other hosts, without allowing it on this one. Raises OSError."""
     _store_public(public_directory(directory) / public_key_file_name(public_keys), public_keys)
 
 
-def remove_allowed(directory: Path, principal: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
+def remove_from_allow_list(directory: Path, principal: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
     """Remove a principal's keys, or only the one with `fingerprint`, from the allow-list.
 
     Return the removed fingerprints. Files are matched by name, so damaged ones are removed too. Raises OSError.
     """
     allowed_dir, name = allowed_directory(directory), file_name(principal)
-    current = tuple(key for owner, key in allowed_files(directory) if owner == name)
+    current = tuple(key for owner, key in list_allow_list_files(directory) if owner == name)
     removed = tuple(key for key in current if fingerprint in (None, key))
     if removed and removed == current:
         create_marker_file(revoked_directory(directory) / name)
@@ -267,7 +267,7 @@ def is_principal_revoked(directory: Path, principal: Principal) -> bool:
     return (revoked_directory(directory) / file_name(principal)).exists()
 
 
-def allowed_files(directory: Path) -> tuple[tuple[str, str], ...]:
+def list_allow_list_files(directory: Path) -> tuple[tuple[str, str], ...]:
     """Return (principal's file name prefix, fingerprint) for each correctly named allow-list file, valid or not.
 
     Raises OSError.

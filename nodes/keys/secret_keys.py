@@ -23,15 +23,15 @@ from nodes.keys.file_permissions import check_directory_trusted, trusted_owners
 from nodes.keys.key_file import (
     KeysDamaged,
     KeysError,
-    check_private,
+    check_private_permissions,
     decode_z85,
-    ed25519_key,
     flush_directory,
     malformed_key_error,
+    parse_ed25519_key,
     parse_fields,
+    parse_z85_key,
     read,
     store,
-    z85_key,
 )
 from nodes.keys.principals import Kinds, Principal
 from nodes.keys.public_keys import (
@@ -44,7 +44,7 @@ from nodes.keys.public_keys import (
     file_name,
     fingerprint_of,
     owner_of,
-    principal_in,
+    parse_principal_field,
     public_key_file_name,
 )
 
@@ -84,7 +84,7 @@ def load_secret(directory: Path, principal: Principal) -> SecretKeys:
     """
     path = secret_directory(directory)
     try:
-        check_private(path, path.stat())
+        check_private_permissions(path, path.stat())
         check_directory_trusted(directory, trusted_owners(directory))
     except FileNotFoundError:
         raise _missing_key_error(directory, principal) from None
@@ -106,7 +106,7 @@ def recover_fingerprint(directory: Path, principal: Principal) -> str | None:
     with suppress(KeysError, OSError):
         path = secret_path(directory, principal)
         if match := _PUBLIC_KEY_LINE.search(read(path)[1]):
-            curve = z85_key(path, {"curve_public": match[1].decode()}, "curve_public")
+            curve = parse_z85_key(path, {"curve_public": match[1].decode()}, "curve_public")
             return fingerprint_of(decode_z85(curve))
     return None
 
@@ -149,7 +149,7 @@ def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
             public_keys = (staged.keys if staged is not None else _parse_secret(path, read(path)[1])).public
             if path != secret_path(directory, public_keys.principal):
                 raise KeysError(f"{path} must be named {secret_path(directory, public_keys.principal).name}")
-            check_private(path.parent, path.parent.stat())
+            check_private_permissions(path.parent, path.parent.stat())
             _load_current(directory, public_keys.principal, private=True)
         except FileNotFoundError as error:
             if name not in names:
@@ -166,14 +166,14 @@ def _load_current(directory: Path, principal: Principal, *, private: bool) -> Se
     staged = _load_staged_if_allowed(directory, path)
     if staged is not None and staged.keys.principal == principal:
         if private:
-            check_private(_staged_path(path), staged.status)
+            check_private_permissions(_staged_path(path), staged.status)
         return staged.keys
     try:
         status, data = read(path)
     except FileNotFoundError:
         raise _missing_key_error(directory, principal) from None
     if private:
-        check_private(path, status)
+        check_private_permissions(path, status)
     try:
         keys = _parse_secret(path, data)
     except KeysDamaged as error:
@@ -186,11 +186,11 @@ def _load_current(directory: Path, principal: Principal, *, private: bool) -> Se
 def _parse_secret(path: Path, data: bytes) -> SecretKeys:
     fields = parse_fields(path, data)
     check_field_names(path, fields, "curve_public", "curve_secret", "signing_seed")
-    owner = principal_in(path, fields)
-    public, secret = z85_key(path, fields, "curve_public"), z85_key(path, fields, "curve_secret")
+    owner = parse_principal_field(path, fields)
+    public, secret = parse_z85_key(path, fields, "curve_public"), parse_z85_key(path, fields, "curve_secret")
     if zmq.curve_public(secret) != public:
         raise malformed_key_error(path, "curve_public does not match curve_secret")
-    seed = SecretBytes(ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNING_KIND else None
+    seed = SecretBytes(parse_ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNING_KIND else None
     return SecretKeys(owner, public, SecretBytes(secret), seed, fields["created"])
 
 

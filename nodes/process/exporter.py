@@ -89,7 +89,7 @@ class _SharedMetrics:
     def __init__(self, registry: CollectorRegistry) -> None:
         self._registry = registry
         self._lock = Lock()
-        self._text = b""
+        self._latest_metrics_text = b""
         self._collection_began_s = -math.inf
 
     def text(self) -> bytes:
@@ -98,9 +98,9 @@ class _SharedMetrics:
         with self._lock:
             if self._collection_began_s <= requested_s:
                 began_s = time.monotonic()
-                self._text = generate_latest(self._registry)
+                self._latest_metrics_text = generate_latest(self._registry)
                 self._collection_began_s = began_s
-            return self._text
+            return self._latest_metrics_text
 
 
 class HttpExporter:

@@ -88,7 +88,7 @@ def _import_structlog(is_terminal: bool) -> Any:
 _deferred: Mapping[str, Any] | None = None
 
 
-def configure_at_first_line(**bound: object) -> None:
+def configure_on_first_log(**bound: object) -> None:
     """Defer `configure` until the first log line, which saves 18 MB in processes that rarely log."""
     global _deferred
     _deferred = bound

@@ -91,7 +91,7 @@ class Loop:
         self.clock = clock
         self._epoll = select.epoll()
         self._on_ready: dict[Socket | int, Callable[[ClockReading], None]] = {}
-        self._sources: dict[int, Socket | int] = {}
+        self._sources_by_fd: dict[int, Socket | int] = {}
         self._poll_flags: dict[Socket, int] = {}
         """The events that each socket is polled for."""
         self._always_polled_sockets: dict[Socket, int] = {}
@@ -100,7 +100,7 @@ class Loop:
         self._stopping = False
         self.ended_well = False
         """Whether `run` returned without an error."""
-        self._previous_handlers: dict[signal.Signals, Any] = {}
+        self._previous_signal_handlers: dict[signal.Signals, Any] = {}
         self._signal_callbacks: dict[int, Callable[[ClockReading], None]] = {}
         self._pending_signals: deque[int] = deque()
         self._wakeup_read_fd, self._wakeup_write_fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
@@ -122,7 +122,7 @@ class Loop:
         """
         if source not in self._on_ready:
             fd = _descriptor_of(source)
-            self._sources[fd] = source
+            self._sources_by_fd[fd] = source
             self._epoll.register(fd, select.EPOLLIN)
         self._on_ready[source] = on_ready
         if not isinstance(source, int):
@@ -141,7 +141,7 @@ class Loop:
         """Stop polling a source. Call this before closing it."""
         fd = _descriptor_of(source)
         self._epoll.unregister(fd)
-        del self._sources[fd], self._on_ready[source]
+        del self._sources_by_fd[fd], self._on_ready[source]
         if not isinstance(source, int):
             for sockets in (self._poll_flags, self._always_polled_sockets, self._sockets_to_recheck):
                 sockets.pop(source, None)
@@ -192,7 +192,7 @@ class Loop:
         ready_flags: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
         descriptors, changed = [], []
         for fd, _ in self._epoll.poll(0 if ready_flags else timeout_ms / 1_000):
-            source = self._sources[fd]
+            source = self._sources_by_fd[fd]
             if isinstance(source, int):
                 descriptors.append(source)
             elif source not in ready_flags:
@@ -222,24 +222,24 @@ class Loop:
         """Stop the loop cleanly on SIGTERM and SIGINT. Call this from the main thread."""
         signal.set_wakeup_fd(self._wakeup_write_fd, warn_on_full_buffer=False)
         for number in (signal.SIGTERM, signal.SIGINT):
-            self._previous_handlers[number] = signal.signal(number, self._on_signal)
+            self._previous_signal_handlers[number] = signal.signal(number, self._on_signal)
 
     def on_signal(self, number: signal.Signals, act: Callable[[ClockReading], None]) -> None:
         """Handle a signal by calling `act` from the loop instead of stopping. Call this after `stop_on_signals`."""
         self._signal_callbacks[number] = act
         previous = signal.signal(number, self._queue_signal)
-        self._previous_handlers.setdefault(number, previous)
+        self._previous_signal_handlers.setdefault(number, previous)
 
     @property
     def stops_on_signals(self) -> bool:
         """Whether `stop_on_signals` was called."""
-        return bool(self._previous_handlers)
+        return bool(self._previous_signal_handlers)
 
     def close(self) -> None:
         """Close the loop's own descriptors and restore the signal handlers. Call this once, after `run`."""
         if self.stops_on_signals:
             signal.set_wakeup_fd(-1)
-        for number, handler in self._previous_handlers.items():
+        for number, handler in self._previous_signal_handlers.items():
             signal.signal(number, handler)
         self._epoll.close()
         os.close(self._wakeup_read_fd)

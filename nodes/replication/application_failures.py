@@ -12,7 +12,7 @@ from prometheus_client.registry import Collector
 
 from es.durable_files import DISK_REFUSES
 from es.errors import Halted, LogError
-from es.exception_summary import summarize
+from es.exception_summary import summarize_exception
 from es.machine import UnknownEvent
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import FAILED_STEPS, ApplicationFailed
@@ -51,7 +51,9 @@ class FailureReporter(Collector):
         is_disk_failure = isinstance(error, OSError) and error.errno in DISK_REFUSES
         if is_disk_failure or isinstance(error, LogError | Halted | UnknownEvent):
             raise error
-        self._record(FRONTEND, "application failed; a message or its reply was dropped", now, error=summarize(error))
+        self._record(
+            FRONTEND, "application failed; a message or its reply was dropped", now, error=summarize_exception(error)
+        )
 
     def _record(self, step: str, message: str, now: ClockReading, **fields: str) -> None:
         """Count a failure and log it. `suppressed` in the line is the number of failures skipped before it."""

@@ -32,10 +32,10 @@ class ClientSockets:
         authenticator: Authenticator,
         on_ready: Callable[[ClockReading], None] | None = None,
     ) -> None:
-        self._server = server
+        self._server_config = server
         self._frontend = frontend
         self._on_ready = on_ready or frontend.on_ready
-        self._heartbeats = heartbeats
+        self._heartbeat_schedule = heartbeats
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
@@ -45,19 +45,19 @@ class ClientSockets:
 
     def open(self) -> None:
         """Bind both sockets. May be called again after `close`."""
-        context, server, security = self._context, self._server, self._authenticator.security
+        context, server, security = self._context, self._server_config, self._authenticator.security
         open_listener = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
         self._heartbeat_listener = open_listener(
-            authorization.HEARTBEATS, sockets.heartbeat_pub(context, server.heartbeats, security)
+            authorization.HEARTBEATS, sockets.bind_heartbeat_publisher(context, server.heartbeats, security)
         )
         self._listeners.append(self._heartbeat_listener)
-        requests = sockets.request_router(context, server.requests, security)
+        requests = sockets.bind_request_router(context, server.requests, security)
         self._frontend.door = open_listener(authorization.REQUESTS, requests, on_ready=self._on_ready)
         self._listeners.append(self._frontend.door)
 
     def publish(self, now: ClockReading) -> None:
         """Send the heartbeats that are due."""
-        for heartbeat in self._heartbeats.due_heartbeats(now):
+        for heartbeat in self._heartbeat_schedule.due_heartbeats(now):
             try:
                 self._heartbeat_listener.socket.send(heartbeat, zmq.NOBLOCK)
             except zmq.Again:

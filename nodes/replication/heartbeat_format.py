@@ -43,7 +43,7 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
 @lru_cache(maxsize=1)
-def encode_node_beat(heartbeat: ServerHeartbeat) -> bytes:
+def encode_node_heartbeat(heartbeat: ServerHeartbeat) -> bytes:
     """Encode the `NODE` heartbeat, from which clients find the primary. Cached, because heartbeats rarely change."""
     fields = heartbeat._asdict()
     if heartbeat.waits_for is None:
@@ -51,7 +51,7 @@ def encode_node_beat(heartbeat: ServerHeartbeat) -> bytes:
     return NODE_TOPIC + _to_json(fields).encode()
 
 
-def encode_alive_beat(heartbeat: ServerHeartbeat, *, is_central: bool) -> bytes:
+def encode_legacy_heartbeat(heartbeat: ServerHeartbeat, *, is_central: bool) -> bytes:
     """Encode the legacy `HB_ALIVE` heartbeat, which the active server sends for older subscribers.
 
     `is_central` is true for the node configured as the central server, regardless of its current role.
@@ -67,7 +67,7 @@ def encode_alive_beat(heartbeat: ServerHeartbeat, *, is_central: bool) -> bytes:
     return f"HB_ALIVE:{'PRIMARY' if is_central else 'BACKUP'} {_to_json(fields)}".encode()
 
 
-def decode_node_beat(frame: bytes) -> ServerHeartbeat | None:
+def decode_node_heartbeat(frame: bytes) -> ServerHeartbeat | None:
     """Decode a `NODE` heartbeat, or return None if the frame is not a valid one. Never raises."""
     if len(frame) > BEAT_BYTES_MAX or not frame.startswith(NODE_TOPIC):
         return None

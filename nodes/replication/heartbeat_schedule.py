@@ -7,7 +7,7 @@ from typing import Final
 from es.name_validation import TEXT_CHARS_MAX
 from es.replication.clock_reading import ClockReading
 from es.replication.replica import Replica
-from nodes.replication.heartbeat_format import ServerHeartbeat, encode_alive_beat, encode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_legacy_heartbeat, encode_node_heartbeat
 
 ALIVE_US: Final = 1_000_000
 """The interval of `HB_ALIVE` heartbeats for older subscribers."""
@@ -37,7 +37,7 @@ class HeartbeatSchedule:
         self._is_central = is_central
         self.next_us = 0
         """When the next heartbeat is due, in µs since boot."""
-        self._next_alive_us = 0
+        self._next_legacy_heartbeat_us = 0
 
     def make_due_now(self) -> None:
         """Make the next heartbeat due immediately, for example after a role change."""
@@ -52,10 +52,10 @@ class HeartbeatSchedule:
         if replica.active and not replica.may_send_heartbeats(now):
             return []  # R9: while its disk hangs, an active server must appear dead
         heartbeat = self._build_heartbeat(now)
-        frames = [encode_node_beat(heartbeat)]
-        if heartbeat.active and now.boot_us >= self._next_alive_us:
-            self._next_alive_us = now.boot_us + ALIVE_US
-            frames.append(encode_alive_beat(heartbeat, is_central=self._is_central))
+        frames = [encode_node_heartbeat(heartbeat)]
+        if heartbeat.active and now.boot_us >= self._next_legacy_heartbeat_us:
+            self._next_legacy_heartbeat_us = now.boot_us + ALIVE_US
+            frames.append(encode_legacy_heartbeat(heartbeat, is_central=self._is_central))
         return frames
 
     def _build_heartbeat(self, now: ClockReading) -> ServerHeartbeat:

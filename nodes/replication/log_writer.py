@@ -106,12 +106,12 @@ class LogWriter:
     def _write(self, group: Sequence[PersistWrite]) -> None:
         write = merge_writes([persist.write for persist in group])
         if write.truncate_after is not None:
-            self._export_suffix(write.truncate_after)
+            self._quarantine_batches_after(write.truncate_after)
         started_s = time.perf_counter()
         self._log.write(write)
         self._observe_write_seconds(time.perf_counter() - started_s)
 
-    def _export_suffix(self, seq: int) -> None:
+    def _quarantine_batches_after(self, seq: int) -> None:
         """Save the batches after event `seq` to a file for inspection before they are truncated (replication rule R8).
 
         Each batch is prefixed with its length.

@@ -62,7 +62,7 @@ class ReplicaMetrics(Collector):
         self._fsync_latency = Histogram(DISK_BOUNDS_US)
         self._commit_latency = Histogram(DISK_BOUNDS_US)
         self._batch_sizes = Histogram(BATCH_BOUNDS, per_unit=1)
-        self._failover_phases = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in PHASES}
+        self._failover_phase_durations = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in PHASES}
         self._failover_counts = dict.fromkeys(FAILOVER_KINDS, 0)
         self.recent_failovers = RecentFailovers(replica)
         self._role_changed_us = now.wall_us
@@ -83,7 +83,9 @@ class ReplicaMetrics(Collector):
             self._batch_sizes.observe(len(effect.batch.entries))
         if self._serving_since_us is not None:
             requested_us = now.boot_us if effect.batch is None else effect.sealed_us
-            self._failover_phases["first_reply"].observe(now.boot_us - max(self._serving_since_us, requested_us))
+            self._failover_phase_durations["first_reply"].observe(
+                now.boot_us - max(self._serving_since_us, requested_us)
+            )
             self._serving_since_us = None
 
     def on_role(self, change: RoleChanged, now: ClockReading) -> None:
@@ -96,8 +98,8 @@ class ReplicaMetrics(Collector):
             return
         self._failover_counts[promotion.cause] += 1
         if promotion.cause == "failover":
-            self._failover_phases["detect"].observe(promotion.silence_us)
-            self._failover_phases["promote"].observe(now.boot_us - promotion.began_us)
+            self._failover_phase_durations["detect"].observe(promotion.silence_us)
+            self._failover_phase_durations["promote"].observe(now.boot_us - promotion.began_us)
             self._serving_since_us = now.boot_us
 
     def on_turn(self, now: ClockReading) -> None:
@@ -202,7 +204,7 @@ class ReplicaMetrics(Collector):
             "request to its answer).",
             labels=["phase"],
         )
-        for phase, histogram in self._failover_phases.items():
+        for phase, histogram in self._failover_phase_durations.items():
             seconds.add_metric([phase], histogram.buckets(), histogram.sum)
         yield seconds
 

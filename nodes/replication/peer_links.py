@@ -67,7 +67,7 @@ class PeerLinks:
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         self._config = config
-        self._server = own_server
+        self._server_config = own_server
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
@@ -84,28 +84,34 @@ class PeerLinks:
 
     def open(self) -> None:
         """Bind and connect all sockets. May be called again after `close`."""
-        context, server, security = self._context, self._server, self._authenticator.security
+        context, server, security = self._context, self._server_config, self._authenticator.security
         self._batch_listener = self._add_listener(
-            authorization.BATCHES, sockets.batch_pub(context, server.batches, security)
+            authorization.BATCHES, sockets.bind_batch_publisher(context, server.batches, security)
         )
         self._beacon_listener = self._add_listener(
-            authorization.BEACONS, sockets.beacon_pub(context, server.beacons, security)
+            authorization.BEACONS, sockets.bind_beacon_publisher(context, server.beacons, security)
         )
         self._repair_listener = self._add_listener(
-            authorization.REPAIR, sockets.repair_router(context, server.repair, security), self._on_repair
+            authorization.REPAIR,
+            sockets.bind_repair_router(context, server.repair, security),
+            self._on_repair_socket_ready,
         )
         witness_endpoint = self._config.witness.endpoint
-        witness = sockets.witness_dealer(context, witness_endpoint, security)
-        self._peer_sockets[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS, witness_endpoint)
+        witness = sockets.connect_witness_dealer(context, witness_endpoint, security)
+        self._peer_sockets[WITNESS] = self._watch_outgoing_socket(
+            witness, authorization.WITNESS, principals.WITNESS, witness_endpoint
+        )
         for other in self._config.servers:
             if other.name != server.name:
                 peer = principals.server(other.name)
-                repair = sockets.repair_dealer(context, other.repair, peer, security)
-                self._peer_sockets[other.name] = self._watch(repair, authorization.REPAIR, peer, other.repair)
-                batches = sockets.batch_sub(context, other.batches, peer, security)
-                self._watch(batches, authorization.BATCHES, peer, other.batches)
-                beacons = sockets.beacon_sub(context, other.beacons, peer, security)
-                self._watch(beacons, authorization.BEACONS, peer, other.beacons)
+                repair = sockets.connect_repair_dealer(context, other.repair, peer, security)
+                self._peer_sockets[other.name] = self._watch_outgoing_socket(
+                    repair, authorization.REPAIR, peer, other.repair
+                )
+                batches = sockets.subscribe_to_batches(context, other.batches, peer, security)
+                self._watch_outgoing_socket(batches, authorization.BATCHES, peer, other.batches)
+                beacons = sockets.subscribe_to_beacons(context, other.beacons, peer, security)
+                self._watch_outgoing_socket(beacons, authorization.BEACONS, peer, other.beacons)
 
     def _add_listener(
         self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None
@@ -114,7 +120,7 @@ class PeerLinks:
         self._listeners.append(listener)
         return listener
 
-    def _watch(self, source: Socket, listener_name: str, peer: Principal, endpoint: str) -> Socket:
+    def _watch_outgoing_socket(self, source: Socket, listener_name: str, peer: Principal, endpoint: str) -> Socket:
         """Poll an outgoing socket for messages and keep it connected.
 
         `listener_name` names the listener of `peer` that it uses.
@@ -209,7 +215,7 @@ class PeerLinks:
             else:
                 self.ignored["not its own"] += 1
 
-    def _on_repair(self, _: ClockReading) -> None:
+    def _on_repair_socket_ready(self, _: ClockReading) -> None:
         received_messages = list(self._repair_listener.messages())
         now = self._loop.clock()
         for incoming_message in received_messages:

@@ -116,7 +116,7 @@ class Server:
         )
         self.digest_metrics = DigestMetrics(server_config.name, self._digest_manager)
         self.failures = FailureReporter()
-        self._replaced_states = ReplacedStateCollector(self.replica.node)
+        self._replaced_state_collector = ReplacedStateCollector(self.replica.node)
         self._log_writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(FrontendContext(self.replica, loop, context))
         self._frontend_guard = FrontendGuard(self.front, self.replica, self.failures)
@@ -192,7 +192,7 @@ class Server:
         self._send(self._checkpoint_issuer.on_turn(now, self.replica.node.chain.durable.seq))
         self._send(self._digest_manager.on_turn(now))
         self.metrics.on_turn(now)
-        self._replaced_states.on_turn()
+        self._replaced_state_collector.on_turn()
         self._snapshot_manager.on_turn(self.replica.node.commit_seq)
         if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
             reopen(self._loop, self._close_sockets, self._open_sockets)

@@ -32,18 +32,18 @@ class ServerStatus:
         links: PeerLinks | None = None,
     ) -> None:
         self._config = config
-        self._server = server
+        self._server_config = server
         self._replica = replica
-        self._checkpoints = checkpoints
-        self._digests = digests
+        self._checkpoint_issuer = checkpoints
+        self._digest_manager = digests
         self._frontend = frontend
         self._authenticator = authenticator
-        self._links = links
+        self._peer_links = links
         self.recent_epochs = RecentEpochs()
 
     def describe(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
-        server, replica, node = self._server, self._replica, self._replica.node
+        server, replica, node = self._server_config, self._replica, self._replica.node
         register, skew_us = node.register, replica.clock_skew_us(read_clock())
         return {
             "kind": "server",
@@ -66,12 +66,12 @@ class ServerStatus:
             "lag": replica.lag_events,
             "waits_for": replica.blocked_reason(read_clock()),
             "clock_skew_s": None if skew_us is None else round(skew_us / 1e6, 3),
-            "signed": self._checkpoints.signed_seq,
-            "state_digest": self._digests.status,
+            "signed": self._checkpoint_issuer.signed_seq,
+            "state_digest": self._digest_manager.status,
             "recent_epochs": self.recent_epochs.status,
             "configuration_digests": server_digests(self._config),
             "key_digests": self._authenticator.key_digests,
-            **({} if self._links is None else self._links.status(read_clock())),
+            **({} if self._peer_links is None else self._peer_links.status(read_clock())),
             **self._frontend.status(),
         }
 

@@ -105,7 +105,7 @@ class WitnessProcess(Collector):
             self._listener = None
 
     def _open(self) -> None:
-        router = sockets.witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
+        router = sockets.bind_witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
         self._listener = Listener(
             authorization.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready
         )

@@ -12,7 +12,7 @@ from pathlib import Path
 from es.codec import HASH_BYTES
 from es.durable_files import flush_directory
 from es.errors import LogDamaged, LogError, LogWriteFailed
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 
 RECORD_BYTES_MAX = 64 << 10
 
@@ -42,7 +42,7 @@ def save(path: Path, record: bytes) -> None:
     """Replace the membership record durably. Raises LogWriteFailed, leaving the previous one valid."""
     temporary = path.with_suffix(".new")
     try:
-        descriptor = open_file(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+        descriptor = open_with_spare_descriptor(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         with os.fdopen(descriptor, "wb") as file:
             file.write(sha256(record).digest() + record)
             file.flush()

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from projections.rooms.machine import RoomsMachine
 
 
-def configured_machine(config: ClusterConfig) -> RoomsMachine:
+def create_configured_machine(config: ClusterConfig) -> RoomsMachine:
     """Return an empty state machine with the configured catalog, proposal timeout and terms. Raises ConfigError."""
     from projections.rooms.machine import RoomsMachine
 
@@ -56,7 +56,7 @@ def configured_catalog(config: ClusterConfig) -> Catalog:
     return load_catalog(config.catalog, _reserving_faculties(config))
 
 
-def reservation_note(config: ClusterConfig) -> str | None:
+def describe_reserved_rooms_column(config: ClusterConfig) -> str | None:
     """Describe the column of the configured catalog that reserves rooms for faculties, or return None if none does.
 
     Early releases ignored that column, so an upgrade can change an unchanged file's meaning. Raises ConfigError.
@@ -118,7 +118,7 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
     from nodes.imports.rooms import read_rooms
 
     try:
-        # An upgrade must not rename the rooms of an unchanged file, and `catalog_text` does not escape names.
+        # An upgrade must not rename the rooms of an unchanged file, and `format_catalog_csv` does not escape names.
         rooms = read_rooms(path.read_bytes(), faculties=faculties, verbatim=True)
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
@@ -132,7 +132,7 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
     return rooms.catalog, rooms.columns
 
 
-def catalog_text(rooms: Iterable[Room]) -> str:
+def format_catalog_csv(rooms: Iterable[Room]) -> str:
     """Return the rooms as CSV, with column titles that `load_catalog` recognizes."""
     text, rows = StringIO(), [("id", "kind", "building", "seats", "labels", "kept_for")]
     rows += [

@@ -20,7 +20,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import Loop, drain, read_clock
-from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_beat
+from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_heartbeat
 from nodes.rooms import principals, wire
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import AbandonTransaction, AnswerProgram, Effect, RecordLatency, SubmitToServer
@@ -72,8 +72,8 @@ class DirectClient:
         self.loop, self.context = Loop(), sockets.context()
         self.reconnector = Reconnector(self.loop, self.context)
         self._heartbeat_timeout_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
-        self._channels: dict[int, _FacultyChannel] = {}
-        self._subscriptions: list[Socket] = []
+        self._channels_by_faculty: dict[int, _FacultyChannel] = {}
+        self._heartbeat_sockets: list[Socket] = []
         self._inbox: deque[tuple[int, ProgramRequest, Future[Res]]] = deque()
         self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._maintenance_due_us = 0
@@ -97,7 +97,7 @@ class DirectClient:
 
     @property
     def in_flight(self) -> int:
-        return sum(channel.core.in_flight for channel in list(self._channels.values()))
+        return sum(channel.core.in_flight for channel in list(self._channels_by_faculty.values()))
 
     @property
     def active_server(self) -> str | None:
@@ -122,11 +122,11 @@ class DirectClient:
         self.context.term()
 
     def deadline(self) -> int:
-        deadlines = [channel.core.deadline() for channel in self._channels.values()]
+        deadlines = [channel.core.deadline() for channel in self._channels_by_faculty.values()]
         return min([self._maintenance_due_us, *filter(None, deadlines)])
 
     def on_turn(self, now: ClockReading) -> None:
-        for channel in self._channels.values():
+        for channel in self._channels_by_faculty.values():
             channel.execute(channel.core.tick(now))
             channel.flush()
         if now.boot_us >= self._maintenance_due_us:
@@ -138,17 +138,17 @@ class DirectClient:
         if isinstance(self.security, CurveSecurity) and self.security.refresh().must_reopen:
             self._disconnect(now)
             self._subscribe()
-        for faculty_id, channel in list(self._channels.items()):
+        for faculty_id, channel in list(self._channels_by_faculty.items()):
             if not channel.core.in_flight and now.boot_us > channel.used_us + IDLE_US:
-                self._channels.pop(faculty_id).close(now)
+                self._channels_by_faculty.pop(faculty_id).close(now)
 
     def _start_requests(self, now: ClockReading) -> None:
         os.eventfd_read(self._wakeup_fd)
         while self._inbox:
             faculty_id, request, result = self._inbox.popleft()
-            if faculty_id not in self._channels:
-                self._channels[faculty_id] = _FacultyChannel(self, self._settings(faculty_id))
-            channel = self._channels[faculty_id]
+            if faculty_id not in self._channels_by_faculty:
+                self._channels_by_faculty[faculty_id] = _FacultyChannel(self, self._settings(faculty_id))
+            channel = self._channels_by_faculty[faculty_id]
             channel.used_us = now.boot_us
             channel.execute(channel.core.on_request(result, request, now))
 
@@ -168,13 +168,13 @@ class DirectClient:
     def _subscribe(self) -> None:
         for server in self.config.servers:
             peer = principals.server(server.name)
-            socket = sockets.heartbeat_sub(self.context, server.heartbeats, NODE_TOPIC, peer, self.security)
+            socket = sockets.subscribe_to_heartbeats(self.context, server.heartbeats, NODE_TOPIC, peer, self.security)
             self.loop.register(socket, partial(self._on_heartbeats, server.name, socket))
             self.reconnector.watch_socket(socket)
-            self._subscriptions.append(socket)
+            self._heartbeat_sockets.append(socket)
 
     def _on_heartbeats(self, server: str, socket: Socket, now: ClockReading) -> None:
-        heartbeats = [decode_node_beat(frames[0]) for frames in drain(socket)]
+        heartbeats = [decode_node_heartbeat(frames[0]) for frames in drain(socket)]
         heartbeat = heartbeats[-1] if heartbeats else None
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
             return
@@ -183,14 +183,14 @@ class DirectClient:
             not self._heartbeat_positions or now.boot_us >= self._heartbeat_positions[-1][0] + MAINTENANCE_US
         ):
             self._heartbeat_positions.append((now.boot_us, heartbeat.seq))
-        for channel in self._channels.values():
+        for channel in self._channels_by_faculty.values():
             channel.execute(channel.core.on_heartbeat(heartbeat, now))
 
     def _disconnect(self, now: ClockReading) -> None:
-        while self._channels:
-            self._channels.popitem()[1].close(now)
-        while self._subscriptions:
-            self.close_socket(self._subscriptions.pop())
+        while self._channels_by_faculty:
+            self._channels_by_faculty.popitem()[1].close(now)
+        while self._heartbeat_sockets:
+            self.close_socket(self._heartbeat_sockets.pop())
 
     def close_socket(self, socket: Socket) -> None:
         self.loop.unregister(socket)
@@ -214,7 +214,9 @@ class _FacultyChannel(PersistentConnections):
             self.core.on_heartbeat(heartbeat, arrival)
         self._dealers: dict[str, Socket] = {}
         for server, endpoint in settings.servers.items():
-            dealer = sockets.request_dealer(client.context, endpoint, principals.server(server), client.security)
+            dealer = sockets.connect_request_dealer(
+                client.context, endpoint, principals.server(server), client.security
+            )
             self._dealers[server] = dealer
             client.reconnector.watch_socket(dealer)
             self._register_socket(server)

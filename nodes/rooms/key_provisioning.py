@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals, without_allowed_key
+from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals, principals_without_allowed_key
 from nodes.rooms.principals import Principal, faculty, program, web
 
 
@@ -30,7 +30,7 @@ def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:
 
 def processes_without_key(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return the cluster's processes that have no allowed key on this host."""
-    return without_allowed_key(config.keys, process_principals(config))
+    return principals_without_allowed_key(config.keys, process_principals(config))
 
 
 def process_principals(config: ClusterConfig) -> tuple[Principal, ...]:

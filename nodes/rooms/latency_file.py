@@ -59,7 +59,7 @@ class LatencyFileWriter:
         self._directory = directory
         self._file_bytes_max = file_bytes
         self._pending_max = pending_max
-        self._pack: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
+        self._encode_samples: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
         self._pending_blocks: deque[tuple[int, bytes]] = deque()
         self._queued_count = 0
         self._dequeued_count = 0
@@ -86,7 +86,7 @@ class LatencyFileWriter:
             self._overflow_count += len(samples)
             return
         self._queued_count += len(samples)
-        self._pending_blocks.append((len(samples), self._pack(samples)))
+        self._pending_blocks.append((len(samples), self._encode_samples(samples)))
         if not self._is_awake:
             self._is_awake = True
             self._wakeup_event.set()
@@ -117,7 +117,7 @@ class LatencyFileWriter:
             self._write(pending_blocks)
         except OSError:
             self._write_failure_count += records
-            self._truncate()
+            self._truncate_partial_block()
 
     def _write(self, pending_blocks: Iterable[tuple[int, bytes]]) -> None:
         if self._file is None:
@@ -136,7 +136,7 @@ class LatencyFileWriter:
         self._next_sample_number = number
         self._end_offset += len(blocks)
 
-    def _truncate(self) -> None:
+    def _truncate_partial_block(self) -> None:
         """Truncate an incomplete last block, because readers would stop at it."""
         if self._file is not None:
             try:
@@ -164,17 +164,17 @@ class LatencyFileWriter:
             ]
         )
         if current_file is None:
-            self._create()
+            self._create_file()
         else:
             self._file, self._end_offset = FileIO(path, "r+"), current_file.end
-            self._truncate()
+            self._truncate_partial_block()
 
     def _rotate(self) -> None:
         self._close_file()
         (self._directory / FILE_NAME).replace(self._directory / OLD_NAME)
-        self._create()
+        self._create_file()
 
-    def _create(self) -> None:
+    def _create_file(self) -> None:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / FILE_NAME
         temporary_path = path.with_suffix(".new")
@@ -221,7 +221,9 @@ def read_timings(directory: Path) -> LatencyFileContents | None:
         if parsed_file.since_us == since_us
         for block in parsed_file.blocks
     }
-    return LatencyFileContents(since_us, [timing for first in sorted(blocks) for timing in _samples_of(blocks[first])])
+    return LatencyFileContents(
+        since_us, [timing for first in sorted(blocks) for timing in _decode_samples(blocks[first])]
+    )
 
 
 def _read(path: Path) -> _ParsedLatencyFile | None:
@@ -252,7 +254,7 @@ def _valid_blocks(content: bytes) -> Iterator[_SampleBlock]:
         offset += size
 
 
-def _samples_of(block: _SampleBlock) -> Iterator[LatencySample]:
+def _decode_samples(block: _SampleBlock) -> Iterator[LatencySample]:
     samples: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
     for number, values in enumerate(samples, block.first):
         yield LatencySample(number, *values)

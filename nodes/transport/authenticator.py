@@ -70,10 +70,10 @@ class Authenticator:
         self.is_asked = isinstance(security, CurveSecurity)
         """Whether peers must authenticate with a key."""
         self._roles = roles
-        self._limits = limits or {}
+        self._limits_by_listener = limits or {}
         self.refusals = RejectionLog(roles.table)
         self._listeners: list[AuthenticatedListener] = []
-        self._peers: dict[str, AuthenticatedPeer] = {}
+        self._peers_by_user_id: dict[str, AuthenticatedPeer] = {}
         self._next_check_us = 0
         self._dropped_connections: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
         self._zap_handler = gate or ZapHandler(loop, context)
@@ -99,7 +99,7 @@ class Authenticator:
 
     def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
-        return self._limits.get(listener_name) or default_limits(listener_name)
+        return self._limits_by_listener.get(listener_name) or default_limits(listener_name)
 
     def add_listener(self, listener: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
@@ -108,17 +108,17 @@ class Authenticator:
 
     def remove_listener(self, listener: AuthenticatedListener) -> None:
         """Unregister a listener that was passed to `add_listener`."""
-        self._zap_handler.inbound.drop(listener)
+        self._zap_handler.inbound.unwatch_listener(listener)
         self._listeners.remove(listener)
 
     def peer_of(self, user_id: str) -> AuthenticatedPeer:
         """Return the peer identified by a ZeroMQ User-Id, which this process assigned during authentication."""
-        peer = self._peers.get(user_id)
+        peer = self._peers_by_user_id.get(user_id)
         if peer is None:
             name, _, key = user_id.rpartition("#")
             peer = AuthenticatedPeer(principal(name), key)
-            if len(self._peers) < PEERS_MAX:
-                self._peers[user_id] = peer
+            if len(self._peers_by_user_id) < PEERS_MAX:
+                self._peers_by_user_id[user_id] = peer
         return peer
 
     def is_allowed(self, peer: AuthenticatedPeer) -> bool:

@@ -71,10 +71,10 @@ def connection_limits(*listener_names: str, principals: int = 1) -> Mapping[str,
 
     Raises TooFewDescriptors.
     """
-    return limits_within(reserve_descriptors(), listener_names, principals)
+    return limits_for_descriptor_count(reserve_descriptors(), listener_names, principals)
 
 
-def limits_within(
+def limits_for_descriptor_count(
     descriptors: int, listener_names: Collection[str], principals: int = 1
 ) -> Mapping[str, ConnectionLimits]:
     """Return the connection limits of each listener for a process that may use `descriptors` in total.

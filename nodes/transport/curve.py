@@ -19,7 +19,7 @@ from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_file_version
 from nodes.process.logs import logger
-from nodes.transport.zap_handler import domain_of
+from nodes.transport.zap_handler import zap_domain_of
 
 CURVE: Final = "curve"
 
@@ -81,7 +81,7 @@ class CurveSecurity:
         self._secret_keys = load_secret(directory, own)
         self._secret_problem: str | None = None
         self._allow_list_watcher = allow_list or AllowListWatcher(directory)
-        self._seen_changes = self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)
+        self._seen_allow_list_version = self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)
         self._peer_keys: dict[Principal, bytes | None] = {}
 
     @property
@@ -101,7 +101,7 @@ class CurveSecurity:
         """
         socket.set(zmq.CURVE_SERVER, 1)
         socket.set(zmq.CURVE_SECRETKEY, self._secret_keys.curve_secret)
-        socket.set(zmq.ZAP_DOMAIN, domain_of(door, self.own))
+        socket.set(zmq.ZAP_DOMAIN, zap_domain_of(door, self.own))
         socket.set(zmq.ZAP_ENFORCE_DOMAIN, 1)
 
     def call(self, socket: zmq.Socket[bytes], peer: Principal) -> None:
@@ -122,12 +122,12 @@ class CurveSecurity:
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
         self._allow_list_watcher.refresh()
-        previous_changes, self._seen_changes = (
-            self._seen_changes,
+        previous_changes, self._seen_allow_list_version = (
+            self._seen_allow_list_version,
             (self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)),
         )
         is_changed, revoked_keys = (
-            self._seen_changes[0] != previous_changes[0],
+            self._seen_allow_list_version[0] != previous_changes[0],
             frozenset(self._allow_list_watcher.revocations[previous_changes[1] :]),
         )
         must_reopen = self._reload_secret(is_changed) or (

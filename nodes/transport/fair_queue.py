@@ -97,7 +97,7 @@ class FairQueue(Generic[M]):
         self._heavy_sender_bytes = heavy_bytes
         self._heavy_requests_max = heavy_max
         self._heavy_paused_until_us = 0
-        self._refusals_left = REFUSALS_MAX
+        self._refusal_replies_left = REFUSALS_MAX
         self._senders: dict[Hashable, _SenderState[M]] = {}
         self._waiting_senders: OrderedDict[Hashable, _SenderState[M]] = OrderedDict()
         self.bytes = 0
@@ -137,8 +137,8 @@ class FairQueue(Generic[M]):
 
     def may_answer_refused(self, size_bytes: int) -> bool:
         """Return whether to reply to a refused message. Only a few small ones per loop iteration get a reply."""
-        self._refusals_left -= 1
-        return self._refusals_left >= 0 and size_bytes <= SMALL_BYTES
+        self._refusal_replies_left -= 1
+        return self._refusal_replies_left >= 0 and size_bytes <= SMALL_BYTES
 
     def begin_request(self, name: Hashable) -> None:
         """Count one more in-flight request for the sender."""
@@ -158,7 +158,7 @@ class FairQueue(Generic[M]):
     def process_queued(self, requests_max: int, now: ClockReading) -> bool:
         """Process at most `requests_max` queued requests. Return True if more can be processed immediately."""
         now_us = now.boot_us
-        self._refusals_left = REFUSALS_MAX
+        self._refusal_replies_left = REFUSALS_MAX
         budget, previous_budget, heavy_budget = self._turn_requests_max, 0, self._heavy_sender_budget(now_us)
         while self._waiting_senders and 0 < budget != previous_budget:
             previous_budget, share = budget, max(1, budget // len(self._waiting_senders))

@@ -314,7 +314,7 @@ class Listener:
         self._route_by_fd.setdefault(fd, route)
         self._monitor.read_connection_events()
         current_route = self._route_by_fd.get(fd)
-        if current_route is not None and current_route != route and not _is_later(route, current_route):
+        if current_route is not None and current_route != route and not _is_newer_route(route, current_route):
             return False
         self._forget_session(fd)
         return self._monitor.is_open(fd)
@@ -343,7 +343,7 @@ def _is_generated_route(route: bytes) -> bool:
     return len(route) == GENERATED_ID_BYTES and route[0] == 0
 
 
-def _is_later(route: bytes, other: bytes) -> bool:
+def _is_newer_route(route: bytes, other: bytes) -> bool:
     """Return whether libzmq generated `route` after `other`. Its counter wraps around at 2³²."""
     if not _is_generated_route(route):
         return False

@@ -68,7 +68,7 @@ class ListenerMonitor:
         self._evicted_fds: set[int] = set()
         self._handshake_count = 0
         self._handshaking_fds: set[int] = set()
-        self._refused_keys: Counter[str] = Counter()
+        self._key_refusals_by_host: Counter[str] = Counter()
         self._failure_reason: str | None = None
 
     def on_ready(self, now: ClockReading) -> None:
@@ -113,10 +113,10 @@ class ListenerMonitor:
             if now.boot_us - connection.accepted_us >= HANDSHAKE_IVL_MS * 1_000:
                 return
             reason = rejection_log.HANDSHAKE
-        if connection is not None and self._refused_keys[connection.host]:
-            self._refused_keys[connection.host] -= 1
-            if not self._refused_keys[connection.host]:
-                del self._refused_keys[connection.host]
+        if connection is not None and self._key_refusals_by_host[connection.host]:
+            self._key_refusals_by_host[connection.host] -= 1
+            if not self._key_refusals_by_host[connection.host]:
+                del self._key_refusals_by_host[connection.host]
         elif not was_evicted:
             self._report_refusal(
                 reason, connection.address if connection is not None else tcp_inspection.UNKNOWN_ADDRESS
@@ -127,13 +127,13 @@ class ListenerMonitor:
         self._handshake_count = max(self._handshake_count - 1, 0)
         if not self._handshake_count:
             self._handshaking_fds.clear()
-            self._refused_keys.clear()
+            self._key_refusals_by_host.clear()
 
     def on_key_refused(self, host: str) -> None:
         """Record that the authenticator has counted one of the unfinished handshakes from `host`."""
         self.read_connection_events()
-        if self._refused_keys.total() < self._handshake_count:  # otherwise the peer has already left
-            self._refused_keys[host] += 1
+        if self._key_refusals_by_host.total() < self._handshake_count:  # otherwise the peer has already left
+            self._key_refusals_by_host[host] += 1
 
     def record_owner(self, fd: int, owner: str) -> None:
         """Record the owner (key or host) of a connection that sent a message, and close any over the limit."""

@@ -198,7 +198,7 @@ def send_parts(socket: Socket, *parts: bytes) -> None:
 # --- requests: client → server, or another process
 
 
-def request_router(
+def bind_request_router(
     context: Context, endpoint: str, security: SocketSecurity, door: str = listener_names.REQUESTS
 ) -> Socket:
     """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
@@ -212,7 +212,7 @@ def request_router(
     return _bind(router, endpoint)
 
 
-def request_dealer(
+def connect_request_dealer(
     context: Context, endpoint: str, peer: Principal, security: SocketSecurity, messages_max: int = MESSAGES_MAX
 ) -> Socket:
     """Connect a long-lived client DEALER that queues up to `messages_max` messages in each direction.
@@ -231,19 +231,21 @@ def request_req(context: Context, endpoint: str, peer: Principal, security: Sock
     return _connect(_create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
-def relaxed_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def connect_resendable_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a REQ socket on which an unanswered request can be sent again. A reply to any copy is accepted."""
     req = _create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     req.set(zmq.REQ_RELAXED, 1)
     return _connect(req, endpoint, peer, security)
 
 
-def pipelined_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def connect_pipelined_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a DEALER for pipelined, ordered requests. They can be sent before the connection is established."""
     return _connect(_create_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX), endpoint, peer, security)
 
 
-def monitored_req(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> tuple[Socket, Socket]:
+def connect_monitored_req(
+    context: Context, endpoint: str, peer: Principal, security: SocketSecurity
+) -> tuple[Socket, Socket]:
     """Connect a REQ socket like `request_req`, and return it with a monitor socket for ATTEMPT_EVENTS.
 
     The monitor covers the socket's whole lifetime, and reports EVENT_MONITOR_STOPPED after the socket is closed.
@@ -256,14 +258,14 @@ def monitored_req(context: Context, endpoint: str, peer: Principal, security: So
 # --- worker pool: Unix sockets in a directory private to the process's user
 
 
-def worker_router(context: Context, endpoint: str) -> Socket:
+def bind_worker_router(context: Context, endpoint: str) -> Socket:
     """Bind the ROUTER socket on which a server's broker hands jobs to its worker processes."""
     router = _create_socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     router.set(zmq.ROUTER_MANDATORY, 1)
     return _bind(router, endpoint)
 
 
-def worker_dealer(context: Context, endpoint: str) -> Socket:
+def connect_worker_dealer(context: Context, endpoint: str) -> Socket:
     """Connect a worker to its broker. The worker announces that it is ready and takes one request at a time."""
     dealer = _create_socket(context, zmq.DEALER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
     dealer.connect(endpoint)
@@ -273,36 +275,38 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 # --- heartbeats, batches, beacons
 
 
-def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def bind_heartbeat_publisher(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes a server's heartbeats to clients."""
     return _bind_publisher(context, endpoint, listener_names.HEARTBEATS, security, BEATS_MAX)
 
 
-def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
+def subscribe_to_heartbeats(
+    context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity
+) -> Socket:
     """Subscribe to one server's heartbeats that start with `topic`."""
     return _connect_subscriber(
         context, endpoint, topic, peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX
     )
 
 
-def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def bind_batch_publisher(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's batches of events. Backups detect and repair dropped ones."""
     return _bind_publisher(context, endpoint, listener_names.BATCHES, security, BATCH_FRAMES_MAX)
 
 
-def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def subscribe_to_batches(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's batches of events."""
     return _connect_subscriber(
         context, endpoint, b"", peer, security, messages_max=BATCH_FRAMES_MAX, frame_bytes_max=BATCH_FRAME_BYTES_MAX
     )
 
 
-def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def bind_beacon_publisher(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket for the primary's heartbeats to backups (beacons), separate so that batches cannot delay them."""
     return _bind_publisher(context, endpoint, listener_names.BEACONS, security, BEATS_MAX)
 
 
-def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def subscribe_to_beacons(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's heartbeats to its backups (beacons)."""
     return _connect_subscriber(
         context, endpoint, b"", peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX
@@ -312,22 +316,22 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Socke
 # --- repair and acknowledgements, the witness
 
 
-def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def bind_repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the primary's socket for backups' acknowledgements and requests for missing batches."""
     return _bind_router(context, endpoint, listener_names.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
-def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
+def connect_repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Connect a backup to the primary's socket for acknowledgements and requests for missing batches."""
     return _connect_dealer(context, endpoint, peer, security, REPAIR_MESSAGES_MAX, REPAIR_FRAME_BYTES_MAX)
 
 
-def witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def bind_witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket on which the witness listens to servers."""
     return _bind_router(context, endpoint, listener_names.WITNESS, security, MESSAGES_MAX)
 
 
-def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
+def connect_witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Connect a server to the witness. Nothing is queued while the witness is unreachable."""
     return _connect_dealer(context, endpoint, WITNESS, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
 
@@ -335,7 +339,7 @@ def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) ->
 # --- authentication, within the process
 
 
-def authentication_router(context: Context) -> Socket:
+def bind_authentication_router(context: Context) -> Socket:
     """Bind the socket that receives libzmq's authentication (ZAP) requests. Raises BindFailed if one already exists."""
     return _bind(_create_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 

@@ -117,7 +117,7 @@ class UnreadDataLimiter:
             self._thread = Thread(target=self._run, name="inbound bounds", daemon=True)
             self._thread.start()
 
-    def drop(self, listener: MonitoredListener) -> None:
+    def unwatch_listener(self, listener: MonitoredListener) -> None:
         """Stop monitoring a listener."""
         self._ports = {number: port for number, port in self._ports.items() if port.listener is not listener}
 

@@ -16,7 +16,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.sockets import PEERS_MAX, Context, authentication_router
+from nodes.transport.sockets import PEERS_MAX, Context, bind_authentication_router
 from nodes.transport.unread_data_limit import UnreadDataLimiter
 
 VERSION: Final = b"1.0"
@@ -38,7 +38,7 @@ Judge = Callable[[str, bytes, str, ClockReading], str | None]
 """Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
-def domain_of(listener_name: str, local_principal: Principal) -> bytes:
+def zap_domain_of(listener_name: str, local_principal: Principal) -> bytes:
     """Return a listener's authentication (ZAP) domain.
 
     It includes the principal, because one process can host several.
@@ -70,7 +70,7 @@ class ZapHandler:
     def register_callback(self, local_principal: Principal, callback: Judge) -> None:
         """Register the callback that decides which peers may connect to the listeners of `local_principal`."""
         if self._zap_socket is None:
-            self._zap_socket = authentication_router(self._context)
+            self._zap_socket = bind_authentication_router(self._context)
             self._loop.register(self._zap_socket, self._on_request)
         self._callbacks[str(local_principal)] = callback
 

@@ -27,7 +27,7 @@ from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.file import render_toml
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import WITNESS
-from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, allowed_directory, load_public_key
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import write_web_backup
@@ -202,7 +202,7 @@ def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, ta
     (target / SIGNERS).mkdir(exist_ok=True)
     for public_keys in AllowList(config.keys).all():
         if public_keys.signing is not None and public_keys.principal.name in newest:
-            save_allowed(target / SIGNERS, public_keys)
+            add_to_allow_list(target / SIGNERS, public_keys)
     for node, signed_checkpoint in newest.items():
         checkpoint_files.replace(
             checkpoint_files.newest_checkpoints_path(target / LOG, node), [signed_checkpoint], durable=True
@@ -220,9 +220,9 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
     (target / "keys").mkdir(exist_ok=True)
     regenerated = {*initial_principals(config), WITNESS}  # even a NATS cluster is restored with a witness
     for path in allowed_directory(config.keys).glob("*.toml"):
-        public_keys = load_public(path, principal_kinds(config))
+        public_keys = load_public_key(path, principal_kinds(config))
         if public_keys.principal not in regenerated:
-            save_allowed(target / "keys", public_keys)
+            add_to_allow_list(target / "keys", public_keys)
     for path in allowed_directory(target / "keys").glob("*.toml"):
         if not (allowed_directory(config.keys) / path.name).exists():
             path.unlink()  # revoked since the previous backup; a restore must not allow it again

@@ -17,7 +17,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import PROCESS_KINDS, create_machine_keys, recorded_fingerprints, replace_machine_keys
-from nodes.keys.public_keys import PublicKeys, save_allowed
+from nodes.keys.public_keys import PublicKeys, add_to_allow_list
 from nodes.keys.secret_keys import stored_secrets
 from ops.cluster.grants.commands import open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.store import COMPROMISED
@@ -85,13 +85,13 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         bundle.pack_bundle(contents, bundle_path)
 
         for key in new_keys:
-            save_allowed(announcement, key)
+            add_to_allow_list(announcement, key)
         (announcement / REPLACEMENT_FILE).write_bytes(
             msgspec.json.encode(Replacement(config.cluster_id, name, revoked))
         )
         bundle.pack_bundle(announcement, keys_path)
     _apply_key_replacement(config, name, new_keys, revoked)
-    _review_grants(config, directory, name, compromised=compromised)
+    _list_or_revoke_grants(config, directory, name, compromised=compromised)
 
     if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
         echo(f"still allowed; revoke any whose secret was on the old machine: {', '.join(other_owners)}")
@@ -145,10 +145,10 @@ def _apply_key_replacement(
             click.echo(f"new key: {key.principal} {key.fingerprint}")
 
 
-def _review_grants(config: ClusterConfig, directory: Path, name: str, *, compromised: bool) -> None:
+def _list_or_revoke_grants(config: ClusterConfig, directory: Path, name: str, *, compromised: bool) -> None:
     """List the links, tokens and feeds that were created on a machine, and revoke them if it was compromised."""
     store = open_grant_store(config, directory)
-    grants = store.grants_created_on(name)
+    grants = store.grants_created_on_machine(name)
     if not grants:
         return
     if compromised:

@@ -86,7 +86,7 @@ def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> No
     if (previous := _read_previous_web_backup(target)) is not None:
         revoked.update(previous.revoked)
         # Releases that wrote format 1 recorded a revocation only by deleting the feed's file.
-        if previous.format > 1 or not files.has_ever_stored(FEED):
+        if previous.format > 1 or not files.has_ever_stored_kind(FEED):
             feeds = {feed.hash: feed for feed in previous.feeds}
     tokens = {}
     for grant in grants:

@@ -16,7 +16,7 @@ from nodes.chat.rpc_client import RequestFailed, open_rpc_client
 from nodes.chat.wire import ShowGroup, ShowUser
 from nodes.keys.key_management import revoke_keys
 from nodes.keys.principals import Principal
-from nodes.keys.public_keys import allowed_files, owner_of
+from nodes.keys.public_keys import list_allow_list_files, owner_of
 from ops.chat.bootstrap import NOTICES, OPERATOR, ChatLocation, add_user, create_and_allow_keys, locate_chat
 from ops.chat.command_helpers import (
     WITHIN_S,
@@ -64,7 +64,7 @@ def resolve_group_name(location: ChatLocation, typed_name: str) -> str:
 
 def list_people_with_keys(location: ChatLocation) -> Sequence[Principal]:
     """Return everyone who has a key for the chat, sorted by role and name."""
-    owners = {owner_of(name, KINDS) for name, _ in allowed_files(location.config.keys)}
+    owners = {owner_of(name, KINDS) for name, _ in list_allow_list_files(location.config.keys)}
     return sorted(owner for owner in owners if owner is not None and owner.kind in PERSONS)
 
 

@@ -22,7 +22,7 @@ from nodes.config.cluster import (
     single_host_config,
 )
 from nodes.config.file import render_toml
-from nodes.keys.key_management import create_missing_keys, make_keys, rotate_keys, without_allowed_key
+from nodes.keys.key_management import create_missing_keys, make_keys, principals_without_allowed_key, rotate_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
 from ops.config.directory import config_in_force, config_path, is_cluster_directory, write_file_atomically
@@ -76,7 +76,7 @@ def _find_chat_location(directory: Path) -> ChatLocation:
     raise ConfigError("", f"there is no chat in {directory}; run `{create}` to create one")
 
 
-def ensure_config(rooms: ClusterConfig, campus: Path) -> Path:
+def ensure_chat_directory(rooms: ClusterConfig, campus: Path) -> Path:
     """Return the chat's directory inside the rooms cluster's directory `campus`, writing its configuration if missing.
 
     Raises ConfigError or OSError.
@@ -148,7 +148,7 @@ def create_and_allow_keys(directory: Path, people: Collection[Principal]) -> Non
     A person who was removed earlier gets a new key, and the old one stays revoked. Raises KeysError or OSError.
     """
     create_missing_keys(directory, people)
-    for person in without_allowed_key(directory, people):
+    for person in principals_without_allowed_key(directory, people):
         if has_secret(directory, person):
             rotate_keys(directory, person, keep_old=False)
         else:

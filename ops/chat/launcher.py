@@ -11,8 +11,14 @@ from es.errors import EsError
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import CHAT
 from nodes.config.file import load
-from nodes.keys.key_management import create_missing_keys, without_allowed_key
-from ops.chat.bootstrap import GUESTS, ChatLocation, create_initial_groups_and_users, ensure_config, initial_group_names
+from nodes.keys.key_management import create_missing_keys, principals_without_allowed_key
+from ops.chat.bootstrap import (
+    GUESTS,
+    ChatLocation,
+    create_initial_groups_and_users,
+    ensure_chat_directory,
+    initial_group_names,
+)
 from ops.chat.sign_in_links import create_sign_in_link
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.supervisor import READY_POLL_S, Supervisor
@@ -28,7 +34,7 @@ def start_chat(cluster: RunningCluster, campus: Path, *, restart: bool) -> None:
 
     The rooms cluster does not wait for it and keeps running if it exits. Raises ConfigError or OSError.
     """
-    directory = ensure_config(cluster.config, campus)
+    directory = ensure_chat_directory(cluster.config, campus)
     options = ["--restart"] if restart else []
     cluster.supervisor.start_auxiliary(CHAT, ["up", "--dir", str(directory), *options])
 
@@ -42,7 +48,7 @@ def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> M
     config = load(config_path(directory), {}, {})
     try:
         create_missing_keys(config.keys, initial_principals(config))  # the chat's `up` may not have created them yet
-        guests = guests or not without_allowed_key(config.keys, GUESTS)
+        guests = guests or not principals_without_allowed_key(config.keys, GUESTS)
         people = asyncio.run(
             _await_unless_chat_exits(
                 cluster.supervisor, create_initial_groups_and_users(config, cluster.config, guests=guests)

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from nodes.chat.principals import LOCK
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.launcher import RunningCluster, process_command
+from ops.cluster.launcher import RunningCluster, process_cli_arguments
 from ops.cluster.status_polling import fetch_status
 
 LOOK_S: Final = 0.5
@@ -78,7 +78,7 @@ class LockServiceStandby:
             return None
         previous, self.active = self.active, next(name for name in self._lock_service_names if name != self.active)
         supervisor.kill(previous)
-        command = process_command(self._cluster.config, self.active)
+        command = process_cli_arguments(self._cluster.config, self.active)
         supervisor.start({self.active: [*command, "--dir", str(self._directory)]})
         self._monitor.restart_grace_period()
         return f"{reason}; {self.active} takes its place"

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple, TypeAlias
 
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.config.text_encoding import decode_text
-from nodes.imports.cells import is_placeholder, labels_in
+from nodes.imports.cells import is_placeholder, split_labels
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import Row, Table, decode_windows_1252, iter_lines, read_source
+from nodes.imports.files.tables import Row, Table, decode_windows_1252, iter_lines, read_candidate_tables
 from nodes.imports.files.workbook import ROWS_MAX
 from nodes.keys.principals import is_person_name
 
@@ -138,8 +138,8 @@ def _parse_person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
     for row in rows if header is None else rows[header + 1 :]:
         cells = defaultdict(str, enumerate(normalize_nfc(" ".join(cell.split())) for cell in row.cells))
         values = {field: [cells[column] for column in columns[field]] for field in _TITLES}
-        if name := _full_name(values):
-            groups = [group for cell in values[_GROUP] for group in labels_in(cell)]
+        if name := _join_name_parts(values):
+            groups = [group for cell in values[_GROUP] for group in split_labels(cell)]
             identifiers = ["" if is_placeholder(cell) else cell.lower() for cell in (*values[_EMAIL], *values[_NUMBER])]
             yield _PersonRow(row.line, name, groups, identifiers)
 
@@ -169,7 +169,7 @@ def _check_name_columns(titles: Sequence[str], columns: Mapping[int | None, Sequ
         )
 
 
-def _full_name(values: Mapping[int, Sequence[str]]) -> str:
+def _join_name_parts(values: Mapping[int, Sequence[str]]) -> str:
     name, given_name, middle, surname = (
         " ".join(filter(None, values[field])) for field in (_NAME, _GIVEN, _MIDDLE, _SURNAME)
     )
@@ -182,14 +182,14 @@ def _full_name(values: Mapping[int, Sequence[str]]) -> str:
 
 def _read_table_rows(data: bytes) -> Sequence[Row]:
     try:
-        tables = read_source(data, text_rows_max=TEXT_ROWS_MAX).tables
+        tables = read_candidate_tables(data, text_rows_max=TEXT_ROWS_MAX).tables
     except InvalidImportFile as error:
         if error.diagnostic.code != "no_table":
             raise
         try:
             text = decode_text(data)
         except UnicodeDecodeError:
-            text = decode_windows_1252(data) or ""  # read_source has refused other code pages
+            text = decode_windows_1252(data) or ""  # read_candidate_tables has refused other code pages
         tables = [_parse_single_column(text)]
     table = max(tables, key=lambda table: table.evenness)
     if table.is_truncated:

@@ -204,14 +204,14 @@ def format_message_number(number: int) -> str:
 
 async def _run_input_loop(handle: Callable[[str], Awaitable[None]]) -> None:
     """Call `handle` for each input line. Print failures and continue with the next line."""
-    async for line in _stdin_lines():
+    async for line in _read_stdin_lines():
         try:
             await handle(line)
         except RequestFailed as error:
             click.echo(f"not done: {error}", err=True)
 
 
-async def _stdin_lines() -> AsyncIterator[str]:
+async def _read_stdin_lines() -> AsyncIterator[str]:
     """Yield the non-blank lines of stdin until EOF. They are read by a daemon thread."""
     loop = asyncio.get_running_loop()
     lines: asyncio.Queue[str] = asyncio.Queue()

@@ -188,7 +188,12 @@ def validate(directory: Path, config_file: Path | None) -> None:
     Example:
       aulario config validate --config aulario.toml
     """
-    from nodes.rooms.catalog_file import cell_format_note, configured_calendars, configured_catalog, reservation_note
+    from nodes.rooms.catalog_file import (
+        cell_format_note,
+        configured_calendars,
+        configured_catalog,
+        describe_reserved_rooms_column,
+    )
 
     config = _load_next_start_config(directory, config_file)
     configured_catalog(config)
@@ -199,7 +204,8 @@ def validate(directory: Path, config_file: Path | None) -> None:
     )
     path = config_path(directory.absolute()) if config_file is None else config_file
     for note in filter(
-        None, (reservation_note(config), cell_format_note(config), unused_profile_warning(path, os.environ))
+        None,
+        (describe_reserved_rooms_column(config), cell_format_note(config), unused_profile_warning(path, os.environ)),
     ):
         click.echo(note, err=True)
     if has_no_settings(path):

@@ -8,7 +8,7 @@ from typing import Any
 from ops.terminal.abbreviations import short_hash
 
 
-def digest_agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+def compare_state_digests(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Return whether the running servers have the same state, from their latest comparisons of state digests.
 
     agree      False if any comparison differed, None if no running servers have been compared, otherwise True
@@ -38,7 +38,7 @@ def format_digest_lines(servers: Sequence[Mapping[str, Any]]) -> Iterator[str]:
         return
     for (seq, digest), names in holders.items():
         yield f"state digest of {', '.join(names)} at event {seq}: {short_hash(digest)}"
-    result = digest_agreement(servers)
+    result = compare_state_digests(servers)
     compared = f"state digests of {', '.join(result['servers'])}"
     if result["agree"] is None:
         yield "state digests have not been compared yet"

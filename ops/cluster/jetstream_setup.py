@@ -96,7 +96,7 @@ def fill(directory: Path) -> None:
             raise CommandExit(
                 f"server {server['name']} is still running without JetStream: stop the whole cluster first", REFUSED
             )
-    present, added_count = fill_stream(config, config.engine)
+    present, added_count = copy_log_to_stream(config, config.engine)
     click.echo(
         f"stream {config.engine.stream}: {format_count(present, 'batch', 'batches')} already present, "
         f"{added_count} added"
@@ -163,7 +163,7 @@ def _nats_address(config: ClusterConfig) -> tuple[str, int]:
 # -- populating the stream
 
 
-def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, int]:
+def copy_log_to_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, int]:
     """Copy a log's missing event batches to the JetStream stream. Return the numbers already present and added.
 
     May raise `CommandExit` or `LogError`.

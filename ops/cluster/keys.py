@@ -21,7 +21,7 @@ from nodes.keys.public_keys import (
     FINGERPRINT_CHARS,
     PublicKeys,
     allowed_directory,
-    load_public,
+    load_public_key,
     public_directory,
     public_key_file_name,
 )
@@ -95,7 +95,7 @@ def new(principal: Principal, allow: bool, directory: Path, config_file: Path | 
       aulario keys new 'program:3/*' --no-allow
     """
     config = load_configuration(directory, config_file)
-    if not _is_configured(principal, config):
+    if not _is_owner_configured(principal, config):
         click.echo(f"note: {principal} does not appear in this configuration", err=True)
     public_keys = make_keys(config.keys, principal, let_in=allow)
     with report_outcome_if_stdout_fails(
@@ -137,7 +137,7 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
       aulario keys allow /media/usb/server-b.4f1c09a2b7d85e63.toml --dir cluster
     """
     config = load_configuration(directory, config_file)
-    public_keys = load_public(file, principal_kinds(config))
+    public_keys = load_public_key(file, principal_kinds(config))
     other_keys = allow_key(config.keys, public_keys)
     allowed = f"allowed: {public_keys.principal} {public_keys.fingerprint}"
     with report_outcome_if_stdout_fails(allowed):
@@ -212,7 +212,7 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
         _print_still_allowed_keys(principal, rotated.others, cluster_option)
 
 
-def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
+def _is_owner_configured(owner: Principal, config: ClusterConfig) -> bool:
     """Return whether a key's owner is in the configuration. For a program, its faculty is looked up.
 
     Other owners, such as operators, are never listed in the configuration and always pass.

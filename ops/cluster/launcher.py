@@ -115,11 +115,11 @@ def running_cluster(
             return
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and uses_local_nats_engine(config):
-            from ops.cluster.jetstream_setup import SERVE, fill_stream, why_nats_unreachable
+            from ops.cluster.jetstream_setup import SERVE, copy_log_to_stream, why_nats_unreachable
 
             supervisor.start_auxiliary(SERVE, _launch_arguments(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_nats_unreachable(config), READY_WITHIN_S)
-            fill_stream(config, config.engine)
+            copy_log_to_stream(config, config.engine)
         ready_status = _start_cluster(supervisor, config, commands, failed_processes, shared=shared, preload=preload)
         yield RunningCluster(config, supervisor, ready_status, failed_processes.names)
     finally:
@@ -152,7 +152,7 @@ class _FailedProcesses:
         """Handle a process exit and return whether startup can continue. Raise `CommandExit` if no server is left."""
         if name.startswith(FACULTIES):
             # One faculty failed: start each in its own process, so that the others can run.
-            members = self._supervisor.member_names(name)
+            members = self._supervisor.hosted_process_names(name)
             self._supervisor.stop_tracking(name)
             self._supervisor.start({member: self._commands[member] for member in members})
             return True
@@ -179,7 +179,7 @@ class _FailedProcesses:
         failures = [self._supervisor.exit_error(name) for name in self.names if name in servers]
         return CommandExit(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
 
-    def append_errors_to(self, reason: str | None) -> str | None:
+    def append_errors_to_reason(self, reason: str | None) -> str | None:
         """Append the errors of the failed processes to `reason`, the reason that the cluster is not ready."""
         return reason and "; ".join([reason, *(str(self._supervisor.exit_error(name)) for name in self.names)])
 
@@ -223,7 +223,7 @@ def _start_cluster(
         ready_status.update(fetch_cluster_status(config))
         failed_processes.require_in_sync_server(ready_status.get("witness", {}).get("in_sync") or ())
         other_processes = failed_processes.status_without_failed(ready_status)
-        return failed_processes.append_errors_to(
+        return failed_processes.append_errors_to_reason(
             describe_pid_mismatches(other_processes, supervisor.pids()) or why_cluster_not_ready(other_processes)
         )
 
@@ -249,7 +249,7 @@ def _why_unresponsive(supervisor: Supervisor, config: ClusterConfig, names: Iter
     return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
 
-def faculties_per_process() -> int:
+def max_faculties_per_process() -> int:
     """Return how many faculties fit the open file limit of one process."""
     return available_descriptors() // (OWN_DESCRIPTORS + int(sum(default_limits(PROGRAMS)) * LEAST_PART))
 
@@ -261,7 +261,7 @@ def group_faculties_into_processes(
 
     `separate` has the arguments that run each faculty alone. `is_first` is False if other faculties already run.
     """
-    names, size = list(separate), max(faculties_per_process(), 1) if shared else 1
+    names, size = list(separate), max(max_faculties_per_process(), 1) if shared else 1
     commands, members = {}, {}
     for start in range(0, len(names), size):
         group = names[start : start + size]
@@ -276,10 +276,10 @@ def group_faculties_into_processes(
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
-    from nodes.keys.key_management import without_allowed_key
+    from nodes.keys.key_management import principals_without_allowed_key
 
     revoked_principals = (
-        without_allowed_key(config.keys, process_principals(config)) if config.security == CURVE else ()
+        principals_without_allowed_key(config.keys, process_principals(config)) if config.security == CURVE else ()
     )
     if revoked_principals:
         rotate = pasteable_command("keys rotate", [revoked_principals[0]], pasteable_option("--dir", directory))
@@ -290,7 +290,7 @@ def _check_keys(config: ClusterConfig, directory: Path) -> None:
         )
 
 
-def process_command(config: ClusterConfig, name: str) -> list[str]:
+def process_cli_arguments(config: ClusterConfig, name: str) -> list[str]:
     """Return the `aulario` arguments that run the named process."""
     if name in {part.name for part in config.parts}:
         return [config.application, "part", name]
@@ -301,7 +301,7 @@ def process_command(config: ClusterConfig, name: str) -> list[str]:
 def _launch_arguments(config: ClusterConfig, name: str, directory: Path, surroundings: LaunchOptions) -> list[str]:
     config_file = surroundings.config_file
     cluster_option = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
-    return [*process_command(config, name), *cluster_option]
+    return [*process_cli_arguments(config, name), *cluster_option]
 
 
 @contextmanager

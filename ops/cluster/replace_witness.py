@@ -49,7 +49,9 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
             "this cluster keeps its log in NATS, and has no witness; see aulario replace-machine", REFUSED
         )
     if not config_path(new).exists():
-        _create_directory(new, config, directory, machine._replace(faculties=()) if witness_only else machine)
+        _create_replacement_directory(
+            new, config, directory, machine._replace(faculties=()) if witness_only else machine
+        )
     new_config = load_next_start_config(new.absolute())
     witness = new_config.witness
     new_keys = [
@@ -87,7 +89,7 @@ def _require_stopped_servers(config: ClusterConfig, directory: Path) -> list[Ser
     return local_servers
 
 
-def _create_directory(new: Path, config: ClusterConfig, directory: Path, machine: Machine) -> None:
+def _create_replacement_directory(new: Path, config: ClusterConfig, directory: Path, machine: Machine) -> None:
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
     copy_public_keys(config.keys, new / "keys")

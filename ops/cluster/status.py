@@ -14,7 +14,7 @@ import click
 from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
-from ops.cluster.digest_status import digest_agreement, format_digest_lines
+from ops.cluster.digest_status import compare_state_digests, format_digest_lines
 from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
 from ops.cluster.status_machines import (
     abbreviate_list,
@@ -24,7 +24,7 @@ from ops.cluster.status_machines import (
 )
 from ops.cluster.status_polling import (
     fetch_cluster_status,
-    find_foreign_processes,
+    find_address_conflicts,
     process_entries,
     process_label,
     should_be_running,
@@ -103,7 +103,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         if not process["alive"] and "data" in process:
             process["pid"] = _lock_holder_pid(process)
     if output == JSON:
-        print_json({**cluster_status, "state_digests": digest_agreement(cluster_status["servers"])})
+        print_json({**cluster_status, "state_digests": compare_state_digests(cluster_status["servers"])})
     elif output == CSV:
         rows = [row for row in _csv_rows(processes, connected) if row["state"] != OFF]
         print_rows(rows, (*COLUMNS, VERSION), output)
@@ -145,9 +145,9 @@ def _print_warnings(
     config: ClusterConfig, cluster_status: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
 ) -> None:
     """Print problems and their remedies to stderr. `cluster_option` selects this cluster in suggested commands."""
-    for name, identity, url in find_foreign_processes(cluster_status):
+    for name, identity, url in find_address_conflicts(cluster_status):
         echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
-    disallowed = _disallowed_keys(config, processes)
+    disallowed = _find_keys_not_in_allow_list(config, processes)
     for name, key in disallowed.items():
         command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
         echo(f"{name}'s key is not allowed here: {command}", err=True)
@@ -162,7 +162,7 @@ def _print_warnings(
         echo(warning, err=True)
 
 
-def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
+def _find_keys_not_in_allow_list(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
     keys = {process_label(process): process["key"] for process in processes if process["key"]}
     allow_list = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
@@ -181,7 +181,7 @@ def _server_warnings(cluster_status: Mapping[str, Any], disallowed: Container[st
         for process in (*live_servers, *cluster_status["web_interfaces"]):
             if process["waits_for"]:
                 yield f"{process_label(process)} waits: {process['waits_for']}"
-    if digest_agreement(live_servers)["agree"] is False:
+    if compare_state_digests(live_servers)["agree"] is False:
         yield (
             "the servers computed different states from the same log: fix the application, "
             "then restart each server in turn after deleting its snapshots"

@@ -24,9 +24,9 @@ def commit_warnings(cluster_status: Mapping[str, Any], cluster_option: str) -> I
         yield "  on each missing machine, run `aulario join` with its bundle, then `aulario up`"
 
     primary = _find_primary(cluster_status)
-    if primary is not None and (backups := _blocking_backups(cluster_status, primary)):
+    if primary is not None and (backups := _find_backups_blocking_commit(cluster_status, primary)):
         yield f"cannot commit: {process_label(primary)} needs either {' and '.join(backups)} or the witness"
-    elif primary is None and witness and witness["in_sync"] and _have_new_disks(servers, witness):
+    elif primary is None and witness and witness["in_sync"] and _have_in_sync_servers_lost_data(servers, witness):
         yield "cannot commit: every server that was in sync has a new data directory, so none has the log"
         yield "  put an original directory back, or create a new cluster from a backup with `aulario restore`"
     elif primary is None and any(server["alive"] for server in servers):
@@ -38,7 +38,7 @@ def find_fault(cluster_status: Mapping[str, Any]) -> str | None:
     if cluster_status.get("witness", {}).get("bootstrap"):
         return "the witness has no register"
     primary = _find_primary(cluster_status)
-    if primary is not None and _blocking_backups(cluster_status, primary):
+    if primary is not None and _find_backups_blocking_commit(cluster_status, primary):
         return f"{process_label(primary)} cannot commit"
     for interface in cluster_status["web_interfaces"]:
         if interface["expected"] and interface["waits_for"]:
@@ -51,7 +51,7 @@ def _find_primary(cluster_status: Mapping[str, Any]) -> Mapping[str, Any] | None
     return max(active_servers, key=lambda server: server["epoch"], default=None)
 
 
-def _blocking_backups(cluster_status: Mapping[str, Any], primary: Mapping[str, Any]) -> list[str]:
+def _find_backups_blocking_commit(cluster_status: Mapping[str, Any], primary: Mapping[str, Any]) -> list[str]:
     """Return the in-sync backups that cannot acknowledge, if the primary has no witness to remove them (R3).
 
     An idle primary does not notice this state, so it is derived from the primary's connections.
@@ -70,7 +70,7 @@ def _blocking_backups(cluster_status: Mapping[str, Any], primary: Mapping[str, A
     return backups
 
 
-def _have_new_disks(servers: Sequence[Mapping[str, Any]], witness: Mapping[str, Any]) -> bool:
+def _have_in_sync_servers_lost_data(servers: Sequence[Mapping[str, Any]], witness: Mapping[str, Any]) -> bool:
     """Return whether every server that the witness lists as in sync has the same register, yet is not in sync."""
     listed = [server for server in servers if server["name"] in witness["in_sync"]]
     return all(server["ready"] is False and server["epoch"] == witness["epoch"] for server in listed)

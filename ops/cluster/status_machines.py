@@ -18,13 +18,13 @@ def settings_mismatch_warnings(
     """Yield a warning and the remedy for the processes whose settings or allowed keys differ from the others'."""
     processes = process_entries(cluster_status)
     local_settings = server_digests(config) | web_digests(config)
-    settings_by_place = _find_outliers(config, processes, "configuration_digests", local_settings)
+    settings_by_place = _find_mismatched_digests(config, processes, "configuration_digests", local_settings)
     for place, settings in settings_by_place.items():
         yield f"the configuration differs on {place}: {', '.join(settings)}"
     if settings_by_place:
         yield "  make these settings equal in every aulario.toml, then restart the processes with old values"
 
-    kinds_by_place = _find_outliers(config, processes, "key_digests", AllowList(config.keys).digests)
+    kinds_by_place = _find_mismatched_digests(config, processes, "key_digests", AllowList(config.keys).digests)
     for place, kinds in kinds_by_place.items():
         yield f"the allowed keys differ on {place}: {', '.join(kinds)}"
     if kinds_by_place:
@@ -32,7 +32,7 @@ def settings_mismatch_warnings(
         yield f"  if a machine was replaced, run on each other one: aulario accept-machine NAME.keys {cluster_option}"
 
 
-def _find_outliers(
+def _find_mismatched_digests(
     config: ClusterConfig, processes: Sequence[Plain], field: str, local_digests: Mapping[str, str]
 ) -> dict[str, list[str]]:
     """Return the names of the digests in `field` that differ from the majority's, by the place that reports them.

@@ -205,7 +205,7 @@ def why_cluster_not_ready(cluster_status: Plain) -> str | None:
     A cluster is ready when one server is primary, all servers are in sync, and the faculties send to the primary.
     """
     processes = process_entries(cluster_status)
-    conflicts = find_foreign_processes(cluster_status)
+    conflicts = find_address_conflicts(cluster_status)
     if conflicts:
         return "; ".join(f"{name}'s port is in use by {other}" for name, other, _ in conflicts)
     unresponsive_processes = [
@@ -252,7 +252,7 @@ def in_sync_server_names(cluster_status: Mapping[str, Any], leader: Mapping[str,
     return set(leader["in_sync"])
 
 
-def find_foreign_processes(cluster_status: Plain) -> list[tuple[str, str, str]]:
+def find_address_conflicts(cluster_status: Plain) -> list[tuple[str, str, str]]:
     """Return (name, other process, URL) for each cluster process at whose address a different process responds."""
     processes = process_entries(cluster_status)
     return [

@@ -64,7 +64,7 @@ def default_launch_options(_process: str) -> LaunchOptions:
     return PLAIN
 
 
-def _tolerate_no_exit(_process: str) -> bool:
+def _never_tolerate_exit(_process: str) -> bool:
     return False
 
 
@@ -80,10 +80,10 @@ class _SupervisedProcess:
 
     ended_s: float | None = None
     read_offset: int = 0
-    """The offset in the process's log file at which `_has_progressed` resumes reading."""
+    """The offset in the process's log file at which `_has_log_read_progressed` resumes reading."""
 
     @property
-    def is_fatal(self) -> bool:
+    def has_fatal_exit_status(self) -> bool:
         return self.process.returncode in NOT_RESTARTED
 
 
@@ -102,7 +102,7 @@ class Supervisor:
         self._launch_options_for = surroundings
         self._children: dict[str, _SupervisedProcess] = {}
         self._faculties_by_process: dict[str, Sequence[str]] = {}
-        self._auxiliary_names: set[str] = set()
+        self._auxiliary_process_names: set[str] = set()
         self._published_pids: Mapping[str, int] = {}
 
     def start(
@@ -120,10 +120,12 @@ class Supervisor:
     def pids(self) -> dict[str, int]:
         """Return the process ids by name. A process that has exited keeps its last id."""
         return {
-            member: child.process.pid for name, child in self._children.items() for member in self.member_names(name)
+            member: child.process.pid
+            for name, child in self._children.items()
+            for member in self.hosted_process_names(name)
         }
 
-    def member_names(self, name: str) -> Sequence[str]:
+    def hosted_process_names(self, name: str) -> Sequence[str]:
         """Return the names of the faculties that run in the process `name` if it is shared, otherwise just `name`."""
         return self._faculties_by_process.get(name, (name,))
 
@@ -138,7 +140,7 @@ class Supervisor:
 
     def start_auxiliary(self, name: str, arguments: Sequence[str]) -> None:
         """Start an auxiliary process, such as the web server, which is ignored when checking if the cluster exited."""
-        self._auxiliary_names.add(name)
+        self._auxiliary_process_names.add(name)
         self.start({name: arguments})
 
     def is_process_running(self, name: str) -> bool:
@@ -147,8 +149,8 @@ class Supervisor:
 
     def have_all_exited(self, *, restarts: bool) -> bool:
         """Return whether all cluster processes have exited and none will be restarted."""
-        cluster = [child for child in self._children.values() if child.name not in self._auxiliary_names]
-        return all(child.ended_s is not None and (child.is_fatal or not restarts) for child in cluster)
+        cluster = [child for child in self._children.values() if child.name not in self._auxiliary_process_names]
+        return all(child.ended_s is not None and (child.has_fatal_exit_status or not restarts) for child in cluster)
 
     def poll_exited(self) -> list[str]:
         """Return the names of the processes that have exited since the last call."""
@@ -169,7 +171,7 @@ class Supervisor:
         now_s = time.monotonic()
         errors = []
         for child in list(self._children.values()):
-            if child.ended_s is not None and not child.is_fatal and now_s - child.ended_s >= child.pause_s:
+            if child.ended_s is not None and not child.has_fatal_exit_status and now_s - child.ended_s >= child.pause_s:
                 try:
                     self._children[child.name] = self._spawn(child.name, child.arguments, child.pause_s)
                 except OSError as error:
@@ -184,7 +186,7 @@ class Supervisor:
     def restart_delay_s(self, name: str) -> float | None:
         """Return the restart delay of an exited process, or None if it will not be restarted."""
         child = self._children[name]
-        return None if child.is_fatal else child.pause_s
+        return None if child.has_fatal_exit_status else child.pause_s
 
     def restart_killed(self, name: str) -> None:
         """Wait for a killed process to exit, then restart it."""
@@ -226,7 +228,7 @@ class Supervisor:
         self,
         unreadiness: Callable[[], str | None],
         time_limit_s: float,
-        may_end: Callable[[str], bool] = _tolerate_no_exit,
+        may_end: Callable[[str], bool] = _never_tolerate_exit,
     ) -> None:
         """Wait until the cluster is ready, that is, until the callback `unreadiness` returns no reason to wait.
 
@@ -241,7 +243,7 @@ class Supervisor:
                     raise self.exit_error(name)
             if reason is None and not exited:
                 return
-            if any(self._has_progressed(child) for child in self._children.values()):
+            if any(self._has_log_read_progressed(child) for child in self._children.values()):
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
                 raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
@@ -274,7 +276,7 @@ class Supervisor:
             process = spawn_aulario(full_arguments, log, self._launch_options_for(name), afresh=is_restart)
             return _SupervisedProcess(name, arguments, process, log.tell(), time.monotonic(), pause_s)
 
-    def _has_progressed(self, child: _SupervisedProcess) -> bool:
+    def _has_log_read_progressed(self, child: _SupervisedProcess) -> bool:
         """Return whether a process has reported progress in reading its log since the last call."""
         try:
             with self._log_path(child.name).open("rb") as log:

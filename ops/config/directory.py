@@ -34,10 +34,10 @@ from nodes.config.cluster import (
     FacultyConfig,
     FacultyName,
     check_base_port,
+    connection_pattern_of,
     default_faculty,
     default_server,
     default_witness,
-    pattern_of,
     single_host_config,
 )
 from nodes.config.file import load, render_toml
@@ -232,7 +232,7 @@ def _apply_command_options(
     selected_faculties = config.faculties if faculties is None else _faculty_configs(config, directory, faculties)
     if pattern is not None:
         selected_faculties = tuple(
-            replace(faculty, pattern=pattern_of(faculty.id, pattern)) for faculty in selected_faculties
+            replace(faculty, pattern=connection_pattern_of(faculty.id, pattern)) for faculty in selected_faculties
         )
     if base_port is None:
         return replace(config, faculties=selected_faculties)

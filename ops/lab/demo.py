@@ -157,7 +157,7 @@ def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | No
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
     """
-    primary, half = stage.await_replaceable_primary(), len(requests) // 2
+    primary, half = stage.await_failover_ready(), len(requests) // 2
     numbers, killed_us = count(1), 0
 
     def on_result(_: FinalReply) -> None:

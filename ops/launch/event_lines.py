@@ -132,7 +132,7 @@ class _Outage:
     def __init__(self) -> None:
         self._last_served_s = 0.0
         self._is_reported = False
-        self._waiting_servers: dict[str, Plain] = {}
+        self._waiting_status_by_server: dict[str, Plain] = {}
 
     def record_recovery(self, now_s: float) -> float:
         """Record that a primary serves. Return the length of the outage, accurate to about one polling interval."""
@@ -140,14 +140,14 @@ class _Outage:
         length_s = max(now_s - self._last_served_s - POLL_INTERVAL_S, 0.0)
         self._last_served_s = now_s
         self._is_reported = False
-        self._waiting_servers.clear()
+        self._waiting_status_by_server.clear()
         return length_s
 
     def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
         for status in statuses:
-            self._waiting_servers.pop(status["name"], None)
+            self._waiting_status_by_server.pop(status["name"], None)
             if status["waits_for"]:
-                self._waiting_servers[status["name"]] = status
+                self._waiting_status_by_server[status["name"]] = status
             if _is_serving(status):
                 was_reported = self._is_reported
                 length_s = self.record_recovery(now_s)
@@ -159,9 +159,9 @@ class _Outage:
 
     def _describe_outage(self) -> str:
         duration = f"for {OUTAGE_REPORTED_AFTER_S:g} s"
-        if not self._waiting_servers:
+        if not self._waiting_status_by_server:
             return f"no primary {duration}; `aulario status` shows which servers are down"
-        status = max(self._waiting_servers.values(), key=lambda server: server["active"])
+        status = max(self._waiting_status_by_server.values(), key=lambda server: server["active"])
         problem = "no commits" if status["active"] else "no primary"
         return f"{problem} {duration}; server {status['name']}: {printable_text(status['waits_for'])}"
 
@@ -170,7 +170,7 @@ class _Copies:
     """Track the in-sync set: the servers that store every new event."""
 
     def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
-        self._reported_in_sync = self._expected_servers = frozenset(servers)
+        self._last_reported_servers = self._expected_servers = frozenset(servers)
         self._in_sync = frozenset(in_sync)
         self._rejoin_deadline_s = REJOIN_WITHIN_S
         self._in_sync_changed_us: int | None = None
@@ -182,16 +182,16 @@ class _Copies:
             self._expected_servers = self._in_sync
         elif epoch["cause"] != "grow":
             failed_servers = {previous_primary} if epoch["cause"] == "failover" else set()
-            self._expected_servers = self._reported_in_sync - failed_servers
+            self._expected_servers = self._last_reported_servers - failed_servers
             self._rejoin_deadline_s = now_s + REJOIN_WITHIN_S
 
     def in_sync_change_lines(self, now_s: float) -> Iterator[EventLine]:
         if now_s < self._rejoin_deadline_s and not self._expected_servers <= self._in_sync:
             return
-        previous_in_sync, current_in_sync = self._reported_in_sync, self._in_sync
+        previous_in_sync, current_in_sync = self._last_reported_servers, self._in_sync
         if previous_in_sync == current_in_sync or not current_in_sync:
             return
-        self._reported_in_sync = current_in_sync
+        self._last_reported_servers = current_in_sync
         if len(current_in_sync) == 1:
             text = f"second copy lost: only {_format_server_names(current_in_sync)} stores new events"
         elif len(previous_in_sync) == 1:
@@ -213,18 +213,18 @@ class _Standbys:
     """Track which servers could take over if NATS stores the log, in which case there is no in-sync set."""
 
     def __init__(self, servers: Iterable[str]) -> None:
-        self._last_ready_s = dict.fromkeys(servers, 0.0)
+        self._last_ready_s_by_server = dict.fromkeys(servers, 0.0)
         self._lost_servers: set[str] = set()
 
     def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
         for status in statuses:
             name = status["name"]
             if status["ready"] or status["active"]:  # a primary that cannot reach NATS is reported as an outage
-                self._last_ready_s[name] = now_s
+                self._last_ready_s_by_server[name] = now_s
                 if name in self._lost_servers:
                     self._lost_servers.remove(name)
                     yield EventLine(f"server {name} is back and in sync with the log in NATS")
-        for name, ready_s in self._last_ready_s.items():
+        for name, ready_s in self._last_ready_s_by_server.items():
             if name not in self._lost_servers and now_s - ready_s >= REJOIN_WITHIN_S:
                 self._lost_servers.add(name)
                 yield EventLine(f"server {name} is down or not in sync with the log in NATS, and cannot take over")

@@ -17,7 +17,7 @@ from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY
 from nodes.config.file import unused_profile_warning
 from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
-from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
+from nodes.rooms.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
 from ops.cluster.prometheus.command import PROGRAM, find_prometheus, is_ready, prometheus_url
@@ -198,7 +198,7 @@ def up(
         if has_web:
             start_web(cluster, directory, web_listen)
         if chat:
-            cluster.ready[CHAT] = _chat_status(cluster, directory, web_listen, guests=guests)
+            cluster.ready[CHAT] = _await_chat_status(cluster, directory, web_listen, guests=guests)
         set_display_zone(config.time_zone)
         monitors = _create_event_monitors(cluster, directory)
         _announce_ready(cluster, directory, output)
@@ -239,7 +239,7 @@ def _prepare_cluster_with_rooms(
     from ops.rooms.initial_rooms import read_initial_rooms, require_same_rooms  # reading files is slow to import
 
     room_import = read_initial_rooms(file, read_options, load_faculty_names(directory, number=faculties), quiet=quiet)
-    config = prepare_cluster(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
+    config = prepare_cluster(directory, faculties=faculties, rooms=format_catalog_csv(room_import.rooms), **options)
     require_same_rooms(config, room_import, file, directory)
     return config
 
@@ -249,7 +249,7 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
     unused_profile = (
         None if has_profile_option else unused_profile_warning(config_path(directory.absolute()), os.environ)
     )
-    for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
+    for note in filter(None, (describe_reserved_rooms_column(config), cell_format_note(config), unused_profile)):
         warn(note)
 
 
@@ -284,7 +284,7 @@ def _start_optional_services(
     if observe:
         start_prometheus(cluster, directory, chat=chat, web=web)
     if metrics_address is not None:
-        start_metrics(cluster, directory, metrics_address, chat=chat)
+        start_metrics_gateway(cluster, directory, metrics_address, chat=chat)
 
 
 def _adopt_logged_settings(config: ClusterConfig, directory: Path, *, may_activate: bool) -> None:
@@ -311,14 +311,14 @@ def _term_status(config: ClusterConfig) -> dict[str, Any]:
     return {"name": config.current_term, "sample_rooms": any(status.get("sample_rooms") for status in statuses)}
 
 
-def _chat_status(
+def _await_chat_status(
     cluster: RunningCluster, directory: Path, web_address: IpAddress | None, *, guests: bool
 ) -> Mapping[str, Any]:
     """Wait for the chat, and return its part of the output of `aulario up`."""
     from ops.chat.launcher import initialize_chat
 
     status = initialize_chat(cluster, directory, guests=guests)
-    if not guests and _would_leak_links(web_address) and "links" in status:
+    if not guests and _would_leak_sign_in_links(web_address) and "links" in status:
         return {**status, "links": {}}  # the links belong to guests of an earlier run
     return status
 
@@ -348,7 +348,7 @@ def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool, we
     cluster.ready["prometheus"] = {"url": url}
 
 
-def start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
+def start_metrics_gateway(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
     """Start the metrics gateway. If it exits, the cluster keeps running and `supervise` reports the reason."""
     if is_exposed(address):
         warn(exposed_metrics_warning(cluster.config, address))
@@ -356,7 +356,7 @@ def start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, 
     cluster.supervisor.start_auxiliary(METRICS, [METRICS, "--dir", str(directory.absolute()), *options])
 
 
-def _would_leak_links(web_address: IpAddress | None) -> bool:
+def _would_leak_sign_in_links(web_address: IpAddress | None) -> bool:
     """Return whether a printed sign-in link could reach a log whose readers can use it from another machine."""
     return is_exposed(web_address) and not sys.stdout.isatty()
 
@@ -379,7 +379,7 @@ def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | Non
             if time.monotonic() > deadline_s:
                 raise TimeoutError(f"{url} does not answer yet")
             time.sleep(READY_POLL_S)
-        if is_stdout_systemd_journal() or _would_leak_links(address):
+        if is_stdout_systemd_journal() or _would_leak_sign_in_links(address):
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
             warn(f"`{sign_in_link_command(directory.absolute())}` prints a sign-in link")
         else:
@@ -411,7 +411,7 @@ def supervise(
     """
     supervisor = cluster.supervisor
     refused: list[str] = []
-    standby = _lock_service_standby(cluster, directory)
+    standby = _create_lock_service_standby(cluster, directory)
     while True:
         exited = supervisor.poll_exited()
         if standby is not None and (replaced := standby.fail_over_if_needed(exited)):
@@ -432,7 +432,7 @@ def supervise(
         time.sleep(TURN_S)
 
 
-def _lock_service_standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
+def _create_lock_service_standby(cluster: RunningCluster, directory: Path) -> LockServiceStandby | None:
     """Return the failover controller for a chat's lock service, or None for other clusters."""
     if cluster.config.application != CHAT:
         return None

@@ -11,7 +11,7 @@ import click
 
 from nodes.config.cluster import CURVE, ROOMS, ClusterConfig
 from nodes.config.web_interfaces import web_interfaces
-from nodes.keys.key_management import create_missing_keys, without_allowed_key
+from nodes.keys.key_management import create_missing_keys, principals_without_allowed_key
 from nodes.keys.public_keys import allowed_directory, file_name
 from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
@@ -81,7 +81,9 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     if not was_active:
         send_directory_change(config, DirectoryActivated(), principal, "activate the cluster")
     click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
-    for owner in without_allowed_key(config.keys, web_principals(config)) if config.security == CURVE else ():
+    for owner in (
+        principals_without_allowed_key(config.keys, web_principals(config)) if config.security == CURVE else ()
+    ):
         echo(f"note: to serve people on the machine of server {owner.name}, run this command there too", err=True)
 
 

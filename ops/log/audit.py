@@ -34,7 +34,7 @@ from ops.log.reader import (
     standalone_log_directory,
 )
 from ops.log.remote_checkpoints import CheckpointComparison, compare_checkpoints
-from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, find_receipts_beyond_log, read_results
+from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, find_receipts_beyond_log, read_saved_results
 from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, load_configuration
@@ -108,7 +108,7 @@ def check(
         data_dirs = tuple(server.data for server in servers)
 
     call_in_child_process(path_for_crash_message(data_dirs), partial(_verify_hash_chains, data_dirs))
-    results = read_results(receipts) if receipts is not None else None
+    results = read_saved_results(receipts) if receipts is not None else None
 
     def collect_findings() -> tuple[dict[str, Any], dict[str, str]]:
         logs, copies = _drop_unused_copies(data_dirs, servers)

@@ -9,7 +9,7 @@ from pathlib import Path
 from es.log.signed_checkpoint import SignedCheckpoint, is_signed_by
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list import AllowList
-from nodes.keys.public_keys import PublicKeys, allowed_directory, load_public
+from nodes.keys.public_keys import PublicKeys, allowed_directory, load_public_key
 from nodes.replication.signed_checkpoints.files import (
     HEADS_BYTES_MAX,
     HEADS_DIRECTORY,
@@ -99,7 +99,7 @@ def collect_checkpoint_evidence(
     """
     collected_evidence = CheckpointEvidence()
     _add_public_keys(collected_evidence, data, config, keys)
-    _add_own_checkpoints(collected_evidence, data)
+    _add_log_checkpoint_file(collected_evidence, data)
     _add_newest_checkpoints(collected_evidence, data, BESIDE)
     if config is not None and (own_server := server_of_data_dir(data, config)) is not None:
         peer_directories = {f"server {server.name}": server.data for server in config.servers if server != own_server}
@@ -125,7 +125,7 @@ def _add_public_keys(
     allowed_keys: tuple[PublicKeys, ...] = ()
     if (backup := find_backup_of_log(data)) is not None:
         if not keys:
-            allowed_keys = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
+            allowed_keys = tuple(map(load_public_key, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
         if allowed_keys:
             collected_evidence.notes.append(
                 "the servers' public keys were taken from the backup itself; --key uses your own copies"
@@ -139,7 +139,7 @@ def _add_public_keys(
             collected_evidence.keys.setdefault(public_keys.principal.name, []).append(public_keys.signing)
 
 
-def _add_own_checkpoints(collected_evidence: CheckpointEvidence, data: Path) -> None:
+def _add_log_checkpoint_file(collected_evidence: CheckpointEvidence, data: Path) -> None:
     """Add the log's own checkpoint file.
 
     An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from es.errors import RemoteProtocolError
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
-from nodes.config.text_encoding import error_line_number, lines_in
+from nodes.config.text_encoding import decode_lines, error_line_number
 from ops.terminal.exit_codes import USAGE, CommandExit
 
 FILE_BYTES_MAX: Final = 16 << 20
@@ -46,7 +46,7 @@ def read_saved_checkpoints(path: Path) -> list[SavedCheckpoint]:
     """Read the checkpoints in a file, one per line. Raise CommandExit with the number of the first invalid line."""
     try:
         with path.open("rb") as file:
-            lines = lines_in(file.read(FILE_BYTES_MAX))
+            lines = decode_lines(file.read(FILE_BYTES_MAX))
     except OSError as error:
         raise CommandExit(f"{path}: {error.strerror}", USAGE) from None
     except UnicodeDecodeError as error:

@@ -25,7 +25,7 @@ from ops.log.subprocess_reader import iterate_in_child_process
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, Command
-from ops.terminal.output import CSV, JSON, TABLE, format_csv, json_encoder, output_option, print_rows
+from ops.terminal.output import CSV, JSON, TABLE, format_csv, get_stdout_json_encoder, output_option, print_rows
 from ops.terminal.streams import sleep_while_stdout_open
 from ops.terminal.wrapping import echo
 from projections.rooms.history.export import EventExporter, Row
@@ -267,11 +267,11 @@ def _print_as_json_or_csv(data_dir: Path, read: Callable[[], Iterator[Sequence[R
 
 
 def _export_batch_rows(exporter: EventExporter, batch: Batch) -> Iterator[Row]:
-    return exporter.rows(batch, json_encoder())
+    return exporter.rows(batch, get_stdout_json_encoder())
 
 
 def _format_json_lines(rows: Iterable[Row]) -> str:
-    encode = json_encoder()
+    encode = get_stdout_json_encoder()
     return "".join(
         f'{{"seq": {seq}, "epoch": {epoch}, "ts": {ts_us}, "actor": {encode(actor)}, "type": {encode(type_)}, '
         f'"hash": "{digest}", "body": {body}}}\n'

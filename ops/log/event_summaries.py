@@ -64,8 +64,8 @@ def brief_event_row(
     if "asked" in body:
         request = ", ".join([_describe_request(body), *_describe_person(body)])
         return cells | {"what": f"{short_ids[body['transaction_id']]} {request}"}
-    subject = _describe_subject(event_transactions(event), short_ids, courses)
-    details = ", ".join(_describe_fields(_brief_fields(body), calendar))
+    subject = _describe_transactions(event_transactions(event), short_ids, courses)
+    details = ", ".join(_describe_fields(_without_transaction_ids(body), calendar))
     return cells | {"what": ": ".join(filter(None, (subject, details)))}
 
 
@@ -89,7 +89,7 @@ def courses_by_transaction(events: Iterable[Mapping[str, Any]]) -> dict[Transact
     return courses
 
 
-def _describe_subject(
+def _describe_transactions(
     transactions: list[Transaction], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
 ) -> str:
     if not transactions:
@@ -100,7 +100,7 @@ def _describe_subject(
     return f"{subject} and {len(others)} more" if others else subject
 
 
-def _brief_fields(body: Mapping[str, Any]) -> dict[str, Any]:
+def _without_transaction_ids(body: Mapping[str, Any]) -> dict[str, Any]:
     """Return a body without its transaction ids, which the row's subject replaces."""
     fields = {name: value for name, value in body.items() if name != "transaction_id"}
     if "changes" in body:  # a correction

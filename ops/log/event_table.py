@@ -19,7 +19,7 @@ from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.abbreviations import abbreviate_ids
 from ops.terminal.grid import align_row_lines, line_width, print_header, write_lines
-from ops.terminal.listing import COLUMN_WIDTH_MIN, fit_cell, print_listing
+from ops.terminal.listing import COLUMN_WIDTH_MIN, print_compact_table, wrap_and_truncate_cell
 from ops.terminal.output import TABLE, cell_text, print_rows
 from ops.terminal.time_zone import zone_name
 from ops.terminal.wrapping import terminal_width
@@ -51,7 +51,7 @@ def print_events(data_dir: Path, events: Sequence[Event]) -> None:
     for cells in rows:
         cells[time_heading] = cells["time"]
     columns = [time_heading if name == "time" else name for name in COLUMNS]
-    print_listing(rows, columns, keep=("seq", time_heading, "type", "what"), optional=("actor", "epoch"))
+    print_compact_table(rows, columns, keep=("seq", time_heading, "type", "what"), optional=("actor", "epoch"))
 
 
 def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]]) -> None:
@@ -74,7 +74,7 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
         for event in events:
             cells = brief_event_row(event, ids, courses)
             cells["time"] = cells["time"].partition(" ")[2]
-            wrapped_cells = [fit_cell(cell_text(cells[name]), columns[name])[0] for name in columns]
+            wrapped_cells = [wrap_and_truncate_cell(cell_text(cells[name]), columns[name])[0] for name in columns]
             write_lines(align_row_lines(wrapped_cells, widths))
         while len(courses) > FOLLOW_COURSES_MAX:
             courses.popitem(last=False)

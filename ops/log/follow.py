@@ -67,7 +67,7 @@ class LogTailer:
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
         self.known_committed: CommittedEvent | None = None
         """Set this to read up to an event before the server has stored its commit point."""
-        self._state_at_last_read: tuple[int, int, CommittedEvent | None] | None = None
+        self._file_state_at_last_read: tuple[int, int, CommittedEvent | None] | None = None
         """The file's modification time, its newest readable write and `known_committed` before the last full read.
 
         The time only detects a file that was overwritten in place. It changes before a commit is readable.
@@ -83,9 +83,9 @@ class LogTailer:
         file, written_ns = _log_file_id_and_mtime(self._data_dir)
         if self._log is not None:  # even if its file was removed
             version = written_ns, self._log.last_transaction_id(), self.known_committed
-            if version != self._state_at_last_read:
+            if version != self._file_state_at_last_read:
                 yield from self._read_unread_batches(self._log)
-                self._state_at_last_read = version
+                self._file_state_at_last_read = version
         if file is None:
             self._on_log_missing()
             return
@@ -135,7 +135,7 @@ class LogTailer:
             self._file_id = None
             self._on_log_missing()
             return
-        self._log, self._file_id, self._state_at_last_read = log, file, None
+        self._log, self._file_id, self._file_state_at_last_read = log, file, None
         new_identity, old_identity = log.identity, self._log_identity
         if (new_identity.cluster_id, new_identity.node) != (old_identity.cluster_id, old_identity.node):
             raise WrongCluster(

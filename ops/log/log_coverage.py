@@ -25,7 +25,7 @@ def is_in_future(point: TimePoint) -> bool:
     return point.boundary_us(start=True) > time.time_ns() // 1_000
 
 
-def coverage_warning(
+def incomplete_log_warning(
     data_dir: Path, held: int, replicas: Sequence[Path], point: TimePoint, *, start: bool = False
 ) -> str | None:
     """Return a warning if the log may lack events up to the end of `point` (with `start`, its beginning), else None.

@@ -16,14 +16,14 @@ from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.directory import config_in_force
-from ops.log.log_coverage import coverage_warning, describe_backup_time, is_in_future
+from ops.log.log_coverage import describe_backup_time, incomplete_log_warning, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
 from ops.log.reader import (
     LOG_DIRECTORY,
     exclude_unused_log_copies,
+    find_log_with_highest_commit,
     last_common_seq,
     local_log_directories,
-    most_advanced_log,
     open_log_readonly,
     path_for_crash_message,
     replay_committed_events,
@@ -64,7 +64,7 @@ class LogSource(NamedTuple):
         """Print a warning if `point` is a time for which the log may lack events. Call this in a child process."""
         if not isinstance(point, TimePoint):
             return
-        if warning := coverage_warning(self.data_dir, self.held, self.replicas, point, start=start):
+        if warning := incomplete_log_warning(self.data_dir, self.held, self.replicas, point, start=start):
             echo(f"warning: {warning}", err=True)
 
 
@@ -125,8 +125,8 @@ def choose_longest_log(config: ClusterConfig, local_logs: Sequence[Path]) -> Log
     logs = exclude_unused_log_copies(config, local_logs)
     if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
         note = f"the log of server {remote_servers}, which is not here, may go further"
-        return LogSource(most_advanced_log(logs), note, replicas=logs)
-    return LogSource(most_advanced_log(logs), held=last_common_seq(logs), replicas=logs)
+        return LogSource(find_log_with_highest_commit(logs), note, replicas=logs)
+    return LogSource(find_log_with_highest_commit(logs), held=last_common_seq(logs), replicas=logs)
 
 
 @contextmanager

@@ -121,7 +121,7 @@ def replay_committed_events(
             snapshot = SnapshotFiles(data_dir, ()).read(projection)
             if snapshot.seq <= end_seq and snapshot.belongs_to(log):
                 restore(projection, snapshot)
-        for batch in batches_until(log, projection.seq + 1, end_seq):
+        for batch in read_batches_until(log, projection.seq + 1, end_seq):
             projection.apply(batch)
     return projection
 
@@ -135,7 +135,7 @@ def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = N
     return commit_seq if log_point is None else log_point.resolve_seq(log, commit_seq)
 
 
-def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
+def read_batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
     """Yield the batches from the one that starts at `from_seq` up to exactly the event `end_seq`.
 
     If that event is inside a batch, the batch is cut after it but keeps its hash. Later batches are not decoded, so a
@@ -192,7 +192,7 @@ def path_for_crash_message(data_dirs: Sequence[Path]) -> Path:
     return data_dirs[0] if len(data_dirs) == 1 else data_dirs[0].parent
 
 
-def most_advanced_log(data_dirs: Sequence[Path]) -> Path:
+def find_log_with_highest_commit(data_dirs: Sequence[Path]) -> Path:
     """Return the directory of the log with the highest commit point. Raise LogError or PermissionError."""
     return max(data_dirs, key=_read_commit_seq)
 

@@ -12,7 +12,7 @@ import click
 
 from es.codec import Batch
 from es.replication.log_invariants import BrokenRule
-from nodes.config.text_encoding import error_line_number, lines_in
+from nodes.config.text_encoding import decode_lines, error_line_number
 from nodes.rooms.wire.schema import (
     CER,
     COUNTED,
@@ -84,14 +84,14 @@ class SavedResults(NamedTuple):
         }
 
 
-def read_results(path: Path) -> SavedResults:
+def read_saved_results(path: Path) -> SavedResults:
     """Read a file of results. Raise click.UsageError with the line number if a line is not a result."""
     observations: list[Seen] = []
     refusals: list[SavedRefusal] = []
     violations: list[BrokenRule] = []
     passed_over = 0
     try:
-        lines = lines_in(path.read_bytes())
+        lines = decode_lines(path.read_bytes())
     except UnicodeDecodeError as error:
         raise click.UsageError(f"{path}, line {error_line_number(error)}: not UTF-8") from None
     for number, line in enumerate(lines, 1):

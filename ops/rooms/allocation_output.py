@@ -17,7 +17,7 @@ from ops.rooms.services.placement_fields import (
     placement_fields,
 )
 from ops.terminal.abbreviations import abbreviate_ids
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.output import JSON, TABLE, XLSX, format_timestamp, print_rows, print_table
 from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import terminal_width
@@ -82,7 +82,7 @@ def print_allocations(
     allocations = list(allocation_filter.select_allocations(history, today))
     is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
     extra_fields = [
-        _dated_fields(history, allocation, output, today, is_room_history) | _person_fields(allocation)
+        _date_and_detail_fields(history, allocation, output, today, is_room_history) | _person_fields(allocation)
         for allocation in allocations
     ]
     if output == TABLE:
@@ -170,10 +170,10 @@ def _print_table(
     position = columns.index("transaction")
     columns[position : position + 1] = ("rooms", "mobile") if "classrooms" in columns else ()
     columns = [name for name in dict.fromkeys(("id", *columns)) if name not in ("classrooms", "labs")]
-    print_listing(table, columns, keep=KEPT_COLUMNS, optional=(*optional_columns, *detail_columns))
+    print_compact_table(table, columns, keep=KEPT_COLUMNS, optional=(*optional_columns, *detail_columns))
 
 
-def _dated_fields(
+def _date_and_detail_fields(
     history: RequestHistory, allocation: Allocation, output: str, today: date | None, is_one_room: bool
 ) -> dict[str, Any]:
     """Return an allocation's further names, dates and details. A room's history says nothing about other rooms."""

@@ -13,7 +13,7 @@ from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_opt
 from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.options.write_back_option import WriteBackOptions, add_write_back_options, print_file_with_rooms
 from ops.rooms.services.term_dates import calendar_json_fields, find_term_calendar, format_term_break
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -126,7 +126,7 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
     dates = DATE_FIELDS if any("first" in term for term in terms) else ()
     if output == TABLE:
         columns = (*TERM_COLUMNS, *dates)
-        print_listing(terms, columns, keep=columns, optional=("closed", "opened", "pauses"))
+        print_compact_table(terms, columns, keep=columns, optional=("closed", "opened", "pauses"))
     else:
         print_records(terms, (*TERM_FIELDS, *dates), output)
 

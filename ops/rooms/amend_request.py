@@ -93,7 +93,7 @@ def amend_request(
     is_dry_run: bool,
 ) -> None:
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
-    _reject_other_options()
+    _reject_non_amend_options()
     actor = OPERATOR if principal is None else parse_principal(principal)
     sender = SubmissionOptions(actor, cluster, output, is_dry_run)
     if not values.retry_options() and (limits.first == limits.last or limits.during):
@@ -174,7 +174,7 @@ def _build_amendment_command(
     )
 
 
-def _reject_other_options() -> None:
+def _reject_non_amend_options() -> None:
     context = click.get_current_context()
     for parameter in context.command.params:
         is_given = context.get_parameter_source(parameter.name or "") is ParameterSource.COMMANDLINE

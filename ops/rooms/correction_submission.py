@@ -9,7 +9,7 @@ from typing import Final, NamedTuple, NoReturn
 import click
 
 from es.replication.fold import Fold
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt, Res
 from ops.log.committed_history import read_once_committed
@@ -25,7 +25,7 @@ from ops.rooms.services.correction_effects import BookingCommand, DryRun, applie
 from ops.rooms.services.corrections import find_concurrent_changes
 from ops.rooms.services.effect_records import effects_to_json
 from ops.rooms.services.server_requests import command_to_request
-from ops.rooms.services.shared_closures import moves_before_closing
+from ops.rooms.services.shared_closures import moves_needed_in_other_terms
 from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
@@ -112,7 +112,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
     def reply_details(receipt: Receipt | None) -> ReplyDetails:
         if draft.problem and receipt is None:
             raise CommandExit(printable_text(draft.problem), REFUSED)
-        return _build_reply_details(draft, read_effects(sender.cluster, draft.command, receipt), sender.output)
+        return _build_reply_details(draft, read_applied_effects(sender.cluster, draft.command, receipt), sender.output)
 
     options = ReplyOptions(draft.again, sender.cluster.cluster_flag, sender.output)
     config = sender.cluster.load_configuration()
@@ -128,11 +128,11 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
 
 def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
     """Dry-run a command on the newest local log."""
-    state = Fold([configured_machine(cluster.load_configuration())])
+    state = Fold([create_configured_machine(cluster.load_configuration())])
     return query_longest_log(cluster, state, partial(dry_run, command=command, today=today()), quiet=True)
 
 
-def read_effects(
+def read_applied_effects(
     cluster: ClusterOptions, command: BookingCommand, receipt: Receipt | None
 ) -> Sequence[BookingEffect] | None:
     """Return the effects of an applied command, or None if no log on this machine has its event."""
@@ -148,7 +148,7 @@ def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: s
     raise click.exceptions.Exit(OK)
 
 
-def effect_details(effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+def build_effect_details(effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
     """Describe the effects of a change, which are None if they are unknown."""
     if effects is None:
         echo("note: this machine has no up-to-date log, so the affected meetings cannot be listed", err=True)
@@ -169,7 +169,7 @@ def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoRe
 
 
 def _build_reply_details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
-    details = effect_details(effects, output)
+    details = build_effect_details(effects, output)
     closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
     return details._replace(lines=[*(printable_text(f"rooms        {text}") for text in closures), *details.lines])
 
@@ -191,7 +191,7 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
             yield printable_text(f"is now       {old_section.names[0]}: {section_state_in_words(new_section, ENGLISH)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
         yield "First move the other term's meetings, then close the room again:"
-        find_moves = partial(moves_before_closing, command=command)
+        find_moves = partial(moves_needed_in_other_terms, command=command)
         for term, room, first, last in query_longest_log(sender.cluster, RequestHistory(), find_moves, quiet=True):
             scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during
             sent_by = (

@@ -130,7 +130,7 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
             if (lifecycle := requests.lifecycle_of(tenure.request, today)) is not None
         ]
         state = _describe_room_state(history, room, today, was_allocated=bool(lifecycles))
-        notes = _describe_closures(history, room, today) + _describe_reservation(history, room)
+        notes = _describe_closures(history, room, today) + _describe_faculty_restriction(history, room)
         room_status = f"{printable_text(room)} {state}.{notes}"
     elif not lifecycles:
         lifecycles = [
@@ -224,7 +224,7 @@ def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
     )
 
 
-def _describe_reservation(history: RequestHistory, room: str) -> str:
+def _describe_faculty_restriction(history: RequestHistory, room: str) -> str:
     """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
     catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
     kept_for = {

@@ -75,11 +75,11 @@ class ProgressLine:
                 click.echo("\r\x1b[K", err=True, nl=False)
 
 
-def print_list_changes(report: ImportReport, preview: ListPreview) -> None:
+def print_section_list_changes(report: ImportReport, preview: ListPreview) -> None:
     """Print the counts, and then each row that changes a booking, conflicts with one or has left the list."""
     translate, rows = get_translations(LANGUAGE), report.results_by_kind
     echo(", ".join(translate(f"imports.counts.{kind}", count=number) for kind, number in report.counts_by_kind.items()))
-    if displaced := report.displaced_rows:
+    if displaced := report.rows_losing_named_rooms:
         echo(f"\n{translate('imports.headings.displaced', count=len(displaced))}:")
         for row in displaced:
             new_room = abbreviate_room_ids(row.rooms) or "no room"
@@ -135,7 +135,7 @@ def _describe_requirements(row: RowResult, calendar: TermCalendar | None) -> str
     return ", ".join(filter(None, (*seats, *requirements.needs, times_text))) or "all week"
 
 
-def print_plan(report: ImportReport, preview: ListPreview) -> None:
+def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
     """Print what else needs a decision: the outcome, the moves, the full time slots and the sections without a room."""
     translate = get_translations(LANGUAGE)
     echo(printable_text(" ".join((outcome_in_words(preview, translate), *plan_quality_in_words(preview, translate)))))
@@ -184,7 +184,7 @@ def _print_unplaced_sections(rows: Sequence[RowResult], preview: ListPreview) ->
 
 
 def print_notes(report: ImportReport) -> None:
-    """Print the notes on the rows that `print_list_changes` does not show, with the lines that each concerns."""
+    """Print the notes on the rows that `print_section_list_changes` omits, with the lines that each concerns."""
     for note, rows in report.notes_for_kinds(RowKind.NEW, RowKind.UNCHANGED, RowKind.UNPLACED).items():
         lines = ", ".join(str(row.line) for row in rows[:SHOWN_LINES]) + ("…" if rows[SHOWN_LINES:] else "")
         echo(printable_text(f"note     {'lines' if rows[1:] else 'line'} {lines}: {note}"))
@@ -228,7 +228,7 @@ def print_moves(preview: ListPreview) -> None:
         print_table(rows, columns)
 
 
-def print_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[MismatchCause]) -> None:
+def print_preview_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[MismatchCause]) -> None:
     """Print on stderr each result that differs from the preview, and why."""
     for (request, previewed_result, actual_result, _), cause in zip(mismatches, causes, strict=True):
         difference = f"got {describe_result(actual_result)}, not {describe_result(previewed_result)} as shown"

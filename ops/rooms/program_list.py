@@ -15,7 +15,7 @@ from ops.rooms.closed_term_note import print_closed_term_note
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.services.placement_fields import non_empty_columns, non_empty_fields
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, natural_sort_key, output_option, print_rows
 from ops.terminal.wrapping import terminal_width
@@ -89,19 +89,21 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
         if not is_for_terminal:
             return list(rows.values())
         schedules = _schedule_cells(history, sections)
-        return [{**row, **_total_fields(row), **schedules.get(program, {})} for program, row in rows.items()]
+        return [{**row, **_room_total_fields(row), **schedules.get(program, {})} for program, row in rows.items()]
 
     rows = query_longest_log(cluster, RequestHistory(), build_program_rows)
     if output != JSON:
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
     if is_for_terminal:
         optional_columns = "matches", "requested", "also", "dates"
-        print_listing(rows, TERMINAL_COLUMNS, keep=("program", "hours", "rooms", "matches"), optional=optional_columns)
+        print_compact_table(
+            rows, TERMINAL_COLUMNS, keep=("program", "hours", "rooms", "matches"), optional=optional_columns
+        )
     else:
         print_rows(rows, [*COLUMNS, *non_empty_columns(rows, APPENDED_COLUMNS)], output, headings={"alike": "matches"})
 
 
-def _total_fields(row: Mapping[str, Any]) -> dict[str, Any]:
+def _room_total_fields(row: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "requested": row["asked_classrooms"] + row["asked_labs"],
         "allocated": row["classrooms"] + row["labs"],

@@ -12,7 +12,7 @@ from nodes.transport.sockets import Context
 from ops.log.most_recent_log import query_longest_log
 from ops.rooms.request_prompts import ask_yes_no
 from ops.rooms.services.server_requests import ask_primary, build_hold_request, known_program_id
-from ops.rooms.services.submit import FOR_WHOLE_WEEK, lacks_hours
+from ops.rooms.services.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import printable_text
@@ -58,7 +58,7 @@ def review_proposal(
     for title, rooms in zip(("classrooms", "labs", "mobile labs"), proposal[1:4], strict=True):
         if rooms:
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
-    if lacks_hours(request.fit, proposal.fit):
+    if were_hours_ignored(request.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
     accept = ask_yes_no(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
     answer = Answer(reserve.transaction_id, faculty_id, accept, attribution)

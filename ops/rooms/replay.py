@@ -21,7 +21,7 @@ from es.replication.log_invariants import BrokenRule
 from ops.log.backup_directory import check_backup_is_complete
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
 from ops.log.most_recent_log import LogSource, format_log_position, log_options, select_log_source
-from ops.log.reader import batches_until, last_seq_to_read, open_log_readonly
+from ops.log.reader import last_seq_to_read, open_log_readonly, read_batches_until
 from ops.log.subprocess_reader import SubprocessIterator, iterate_in_child_process
 from ops.rooms.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
 from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_options
@@ -180,7 +180,7 @@ def _replay_shown_terms(
 ) -> Generator[int, None, tuple[RequestHistory, str]]:
     """Find the terms concerned, and replay the log without the requests of the others."""
     with open_log_readonly(source.data_dir) as log:
-        terms = outline_terms(log.find_batches(TERM_EVENT_PREFIX, end_seq), end_seq)
+        terms = outline_terms(log.find_batches_containing(TERM_EVENT_PREFIX, end_seq), end_seq)
     if selected.term is not None:
         shown = [term for term in terms if term.name == selected.term]
     elif selected.include_ended and since_seq is None:
@@ -202,9 +202,9 @@ def _apply_chunks(
 ) -> Iterator[int]:
     """Pass the log to `apply`, which updates `history`, and yield the last event of each chunk."""
     with open_log_readonly(source.data_dir) as log, progress_reporter("replaying events") as report:
-        for batches in _group_into_chunks(batches_until(log, 1, end_seq)):
+        for batches in _group_into_chunks(read_batches_until(log, 1, end_seq)):
             if not history.terms:
-                _refuse_other_application(source, batches)
+                _require_rooms_log(source, batches)
             if violation := apply(batches):
                 location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
                 raise CommandExit(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
@@ -216,7 +216,7 @@ def _verify_chunks(data_dir: Path, end_seq: int) -> Iterator[Verdict]:
     """Yield the verdict on each chunk of the log, up to the first violation."""
     verifier = BatchVerifier()
     with open_log_readonly(data_dir) as log:
-        for batches in _group_into_chunks(batches_until(log, 1, end_seq)):
+        for batches in _group_into_chunks(read_batches_until(log, 1, end_seq)):
             verdict = verifier.verify(batches)
             yield verdict
             if verdict.violation is not None:
@@ -238,7 +238,7 @@ def _group_into_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
     yield chunk
 
 
-def _refuse_other_application(source: LogSource, batches: Iterable[Batch]) -> None:
+def _require_rooms_log(source: LogSource, batches: Iterable[Batch]) -> None:
     if applications := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
         problem = f"{source.data_dir} holds a log of the application {min(applications)!r}, not of rooms"
         raise CommandExit(f"{problem}; verify it with aulario audit check", USAGE)

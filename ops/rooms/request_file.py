@@ -16,7 +16,7 @@ import click
 from es.replication.fold import Fold
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_longest_log
@@ -26,12 +26,12 @@ from ops.rooms.import_output import (
     print_combined_sections,
     print_import_suggestions,
     print_json_results,
-    print_list_changes,
-    print_mismatches,
     print_moves,
     print_notes,
-    print_plan,
+    print_preview_mismatches,
     print_results,
+    print_room_plan,
+    print_section_list_changes,
 )
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_column_mapping, print_diagnostics, read_import_file
@@ -59,7 +59,7 @@ from ops.rooms.services.term_for_import import (
 )
 from ops.terminal.confirmation import ask_confirmation
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.options import ClusterOptions, pasteable_command
 from ops.terminal.output import JSON, format_count, print_table, printable_text
 from ops.terminal.wrapping import echo
@@ -112,7 +112,7 @@ def import_request_file(
         parsed_file, target, ListContext(history, unreadable_row_sections(parsed_file)), yes=assume_yes
     )
     is_previewable = parsed_file.requests and not parsed_file.problems
-    preview = terminal.preview(_import_options(options, target)) if is_previewable else None
+    preview = terminal.preview(_build_import_options(options, target)) if is_previewable else None
     mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, target.term, _SAY))
     if mismatch:
         echo(f"warning: {mismatch}", err=True)
@@ -121,19 +121,18 @@ def import_request_file(
     elif preview is not None:
         _print_changes_to_stderr(parsed_file, preview)
     new_faculties.print_offer()
-    _require_sendable(file, parsed_file, preview)
+    _require_sendable_file(file, parsed_file, preview)
     if preview is None or preview.rows_to_send or preview.withdrawn_bookings:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
-        ask_confirmation(
-            f"{new_faculties.confirmation_prefix} {_describe_pending(parsed_file, preview, target.term)}?", assume_yes
-        )
+        description = _describe_what_will_be_sent(parsed_file, preview, target.term)
+        ask_confirmation(f"{new_faculties.confirmation_prompt_prefix} {description}?", assume_yes)
         if preview is not None and not assume_yes:
             _require_current_preview(preview, target)
-        new_faculties.add_accepted()
+        new_faculties.add_accepted_faculties()
     with open_command_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
         terminal.target = target._replace(sender=sender)
-        exit_code = _send_all(terminal, preview, output)
+        exit_code = _send_import_and_report(terminal, preview, output)
     if parsed_file.left_out:
         rows = format_count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
@@ -171,18 +170,18 @@ def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -
     """Print the preview's changes to existing bookings, leaving stdout to the JSON results."""
     with redirect_stdout(sys.stderr):
         if preview.changed_rows or preview.missing or any(row.conflict for row in preview.rows):
-            print_list_changes(ImportReport(parsed_file, preview, _SAY), preview)
+            print_section_list_changes(ImportReport(parsed_file, preview, _SAY), preview)
         print_moves(preview)
 
 
-def _describe_pending(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
+def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
     """Describe what would be sent, for the confirmation prompt."""
     requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
     consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
     return f"{requests} for term {printable_text(term)}{consequences}"
 
 
-def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
+def _build_import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
     return ImportOptions(
         options.again,
         options.replaces,
@@ -196,7 +195,7 @@ def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions
     )
 
 
-def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
+def _require_sendable_file(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
     """Raise CommandExit if the file has problems or no requests, or would exceed a limit."""
     if parsed_file.problems:
         raise CommandExit(f"{file}: {format_count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
@@ -251,7 +250,7 @@ class _Terminal:
 
         try:
             return query_longest_log(
-                target.cluster, Fold([configured_machine(target.config)]), preview_on_state, quiet=True
+                target.cluster, Fold([create_configured_machine(target.config)]), preview_on_state, quiet=True
             )
         except CommandExit as error:
             if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
@@ -274,7 +273,7 @@ class _Terminal:
                 lambda history: [find_mismatch_cause(history, mismatch) for mismatch in mismatches],
                 quiet=True,
             )
-        print_mismatches(mismatches, causes)
+        print_preview_mismatches(mismatches, causes)
         self.mismatch_count += len(mismatches)
         if submission.moves_refused is not None:
             echo(f"could not change existing allocations: {printable_text(submission.moves_refused)}", err=True)
@@ -310,7 +309,7 @@ def _summarize_preview(preview: ListPreview | None) -> str:
     return f" ({', '.join(effects)})"
 
 
-def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> int:
+def _send_import_and_report(terminal: _Terminal, preview: ListPreview | None, output: str) -> int:
     """Submit all requests, print the results and return the exit status."""
     parsed_file, start_s = terminal.parsed_file, time.monotonic()
     submission: BulkSubmission = BulkSubmission(
@@ -376,9 +375,9 @@ def _print_preview(
     report = ImportReport(parsed_file, preview, _SAY)
     echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
     if preview is not None:
-        print_list_changes(report, preview)
+        print_section_list_changes(report, preview)
         if parsed_file.has_hours:
-            print_plan(report, preview)
+            print_room_plan(report, preview)
     print_combined_sections(report.newly_combined_classes)
     print_import_suggestions(parsed_file, offers_rooms=not keeps_rooms and report.would_keeping_rooms_matter)
     print_column_mapping(parsed_file.columns)
@@ -413,7 +412,7 @@ def _print_requests(
         columns = [column for column in columns if column not in _SAME_FOR_ALL]
     if rows:
         required_columns = "line", "program", "group", "classrooms", "labs", "seats", "hours", "room", "dates"
-        print_listing(rows, columns, keep=required_columns, optional=("needs", "wishes", "current", "also"))
+        print_compact_table(rows, columns, keep=required_columns, optional=("needs", "wishes", "current", "also"))
 
 
 def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:

@@ -17,7 +17,7 @@ from ops.rooms.options.booking_times import parse_times_option
 from ops.rooms.options.default_term import default_term, find_config_for_log, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
 from ops.rooms.services.placement_fields import expand_detail_columns, non_empty_columns, non_empty_fields
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from ops.text.dates import date_limits_in_words, weekly_hours
@@ -110,7 +110,7 @@ def list_rooms(
         last_open_seq = history.terms[term_name].last_seq
         print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
-        return _term_rows(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
+        return _room_rows_for_term(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
 
     all_rows = query_longest_log(cluster, RequestHistory(), build_room_rows, at=at)
     selected_rows = [
@@ -127,14 +127,17 @@ def list_rooms(
         _print_rooms(selected_rows, output)
 
 
-def _term_rows(history: RequestHistory, term: str, hours: Hours, today: date | None) -> list[dict[str, Any]]:
+def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today: date | None) -> list[dict[str, Any]]:
     """Return a row for each room and booking. Without `today`, past meetings count, also those of released sections."""
     term_history = history.terms[term]
     if term_history.closed_seq is not None:
         return list(map(_room_row, room_states(history, term, history.seq)))
     searched = searched_hours(hours, term_history.calendar_at(history.seq), today)
     bookings = bookings_of(history, term, today=today, with_past=today is None)
-    closures, other_terms = limited_closures(history, term, today=today), _use_by_other_terms(history, term, searched)
+    closures, other_terms = (
+        limited_closures(history, term, today=today),
+        _describe_use_by_other_terms(history, term, searched),
+    )
     rows = []
     for state in room_states(history, term, history.seq, hours, today, with_past=today is None):
         uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in other_terms.get(part, ()))
@@ -144,7 +147,7 @@ def _term_rows(history: RequestHistory, term: str, hours: Hours, today: date | N
     return rows
 
 
-def _use_by_other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
+def _describe_use_by_other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
     """Describe what overlapping terms do with each single room at these times."""
     term_history, descriptions = history.terms[term], defaultdict[str, list[str]](list)
     calendar = term_history.calendar_at(history.seq)
@@ -194,7 +197,7 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
             "also",
             *detail_columns,
         )
-        print_listing(
+        print_compact_table(
             rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional_columns
         )
     else:

@@ -23,15 +23,15 @@ from ops.rooms.services.timetable import (
     APPENDED_COLUMNS,
     TimetableFilters,
     UnknownName,
-    break_notes,
     closure_notes,
-    dated_row,
+    dated_meeting_row,
     resolve_filters,
+    term_break_notes,
     timetable_row,
-    unplaced_notes,
+    unplaced_meeting_notes,
 )
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, printable_text
 from ops.terminal.time_zone import warn_if_zone_is_unknown
@@ -137,7 +137,7 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
         rows = [{**row, "day": row["day"] or "all week"} for row in rows]
         kept_columns = "day", "start", "end", "room", "program", "group", "dates"
         optional_columns = "seats", "faculty", "building", "also", *detail_columns
-        print_listing(rows, visible_columns, keep=kept_columns, optional=optional_columns)
+        print_compact_table(rows, visible_columns, keep=kept_columns, optional=optional_columns)
     else:
         print_rows(rows, columns, output)
     for note in notes:
@@ -200,9 +200,9 @@ def _week_rows_and_notes(
         | non_empty_fields(details=dict(requirements_of(history, meeting).details))
         for meeting in weekly_timetable(history, term, **filters._asdict(), today=today, with_past=today is None)
     ]
-    notes = break_notes(history.terms[term].calendar_at(history.seq), translate)
+    notes = term_break_notes(history.terms[term].calendar_at(history.seq), translate)
     if filters.program is not None:
-        return rows, notes + unplaced_notes(history, term, filters.program, translate, today)
+        return rows, notes + unplaced_meeting_notes(history, term, filters.program, translate, today)
     rooms = _selected_room_mask(catalog, filters)
     notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, translate, today)
     return rows, notes + (list(_other_term_notes(history, term, rooms, today)) if filters.room else [])
@@ -258,7 +258,7 @@ def _day_meeting_rows(
             section, program = meeting.section, filters.program
             is_selected = program in (None, section.program) or is_listed_under(program or "", section.fit.also)
             if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
-                rows.append(dated_row(history, term, meeting, rooms.get(meeting.room or "")))
+                rows.append(dated_meeting_row(history, term, meeting, rooms.get(meeting.room or "")))
     if len(errors) == len(terms):
         raise CommandExit(str(errors[0]), USAGE)
     return sorted(rows, key=itemgetter("start", "end"))

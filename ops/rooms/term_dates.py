@@ -15,7 +15,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import DatesRequest, Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_longest_log
-from ops.rooms.correction_submission import dry_run_on_local_log, dry_run_option, effect_details, print_dry_run
+from ops.rooms.correction_submission import build_effect_details, dry_run_on_local_log, dry_run_option, print_dry_run
 from ops.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -159,13 +159,13 @@ def _read_change_details(
         return find_term_calendar(history, command.term, {}), applied_effects(history, command, seq, day)
 
     calendar, effects = read_once_committed(cluster, seq, read_dates_and_effects) or (None, None)
-    return effect_details(None, output) if calendar is None else _build_reply_details(calendar, effects, output)
+    return build_effect_details(None, output) if calendar is None else _build_reply_details(calendar, effects, output)
 
 
 def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
     # A new holiday may affect every section of the term, which would push the result off the screen.
     visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
-    fields, lines = effect_details(visible_effects, output)
+    fields, lines = build_effect_details(visible_effects, output)
     if omitted_count := len(effects or ()) - len(visible_effects or ()):
         lines = [*lines, f"and {format_count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
     return ReplyDetails({**calendar_json_fields(calendar), **fields}, [*_calendar_lines(calendar), *lines])

@@ -11,7 +11,7 @@ import click
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from nodes.transport.sockets import context
@@ -67,7 +67,7 @@ def undo_import(
     if principal.kind != "operator" and any(principal != principals.faculty(owner) for owner in imported.faculty_ids):
         raise CommandExit(f"{principal} may not change all bookings of this import; undo it as an operator", REFUSED)
     planner = partial(plan_undo, imported=imported, actors=dict.fromkeys(imported.faculty_ids, str(principal)))
-    plan = query_longest_log(cluster, Fold([configured_machine(config)]), planner, quiet=True)
+    plan = query_longest_log(cluster, Fold([create_configured_machine(config)]), planner, quiet=True)
     echo(printable_text(title), err=True)
     changes = plan.all_changes()
     if is_dry_run or not (yes and plan.steps):

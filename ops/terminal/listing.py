@@ -57,7 +57,7 @@ class _Column:
         return splits_word, wrapped_cells, -self.width
 
 
-def print_listing(
+def print_compact_table(
     rows: Iterable[Mapping[str, Any]], columns: Sequence[str], *, keep: Collection[str], optional: Sequence[str] = ()
 ) -> None:
     """Print a table that fits the terminal with as few lines as possible.
@@ -68,7 +68,7 @@ def print_listing(
     if width is None:
         print_table(rows, columns)
         return
-    heading, varying = _split_heading(list(rows), columns, keep)
+    heading, varying = _extract_heading_columns(list(rows), columns, keep)
     visible_columns = _columns_that_fit(varying, optional, width)
     if heading:
         echo(", ".join(heading))
@@ -79,11 +79,11 @@ def print_listing(
             list(zip(*(column.cells for column in visible_columns), strict=True)),
         )
     else:
-        truncated_rows = _print_lines(visible_columns, width)
-    _print_omissions([column.name for column in varying if column not in visible_columns], truncated_rows)
+        truncated_rows = _print_header_and_rows(visible_columns, width)
+    _print_truncation_notice([column.name for column in varying if column not in visible_columns], truncated_rows)
 
 
-def _split_heading(
+def _extract_heading_columns(
     rows: Sequence[Mapping[str, Any]], names: Sequence[str], keep: Collection[str]
 ) -> tuple[list[str], list[_Column]]:
     """Return the phrases of the heading, and the columns that remain in the table."""
@@ -123,7 +123,7 @@ def _columns_that_fit(columns: Sequence[_Column], optional_columns: Sequence[str
     return [column for column in columns if column in chosen_columns]
 
 
-def _print_lines(columns: Sequence[_Column], width: int) -> int:
+def _print_header_and_rows(columns: Sequence[_Column], width: int) -> int:
     """Print the header and the rows. Return the number of truncated rows."""
     while line_width([column.width for column in columns]) > width:
         shrinkable = [column for column in columns if column.width > column.minimum_width]
@@ -134,7 +134,7 @@ def _print_lines(columns: Sequence[_Column], width: int) -> int:
     for row in zip(*(column.cells for column in columns), strict=True):
         wrapped_cells, is_truncated = [], False
         for cell, column in zip(row, columns, strict=True):
-            cell_lines, is_complete = fit_cell(cell, column.width, column.lines_max)
+            cell_lines, is_complete = wrap_and_truncate_cell(cell, column.width, column.lines_max)
             wrapped_cells.append(cell_lines)
             is_truncated |= not is_complete
         truncated_rows += is_truncated
@@ -143,7 +143,7 @@ def _print_lines(columns: Sequence[_Column], width: int) -> int:
     return truncated_rows
 
 
-def fit_cell(text: str, width: int, lines_max: int = CELL_LINES_MAX) -> tuple[list[str], bool]:
+def wrap_and_truncate_cell(text: str, width: int, lines_max: int = CELL_LINES_MAX) -> tuple[list[str], bool]:
     """Wrap text into at most `lines_max` lines of `width` columns. Also return whether all of it fits."""
     lines = wrap_cell(text, width)
     if len(lines) <= lines_max:
@@ -154,7 +154,7 @@ def fit_cell(text: str, width: int, lines_max: int = CELL_LINES_MAX) -> tuple[li
     return [*lines[: lines_max - 1], truncate_to_width(rest.lstrip(), width)], False
 
 
-def _print_omissions(hidden: Sequence[str], truncated_rows: int) -> None:
+def _print_truncation_notice(hidden: Sequence[str], truncated_rows: int) -> None:
     omissions = [f"not shown: {', '.join(hidden)}"] if hidden else []
     if truncated_rows:
         omissions.append(f"{format_count(truncated_rows, 'row')} truncated")

@@ -51,7 +51,7 @@ def output_option(*formats: str) -> Callable[[Command], Command]:
 
 def print_json(value: object) -> None:
     """Print a value as one line of JSON. Paths become strings."""
-    click.echo(json_encoder()(value))
+    click.echo(get_stdout_json_encoder()(value))
 
 
 def print_rows(
@@ -62,7 +62,7 @@ def print_rows(
     `headings` renames columns in the table only, since programs depend on the field names of the other formats.
     """
     if output == JSON:
-        encode = json_encoder()
+        encode = get_stdout_json_encoder()
         sys.stdout.writelines(f"{encode(row)}\n" for row in rows)
         sys.stdout.flush()
     elif output == CSV:
@@ -107,7 +107,7 @@ def format_csv(rows: Iterable[Sequence[Any]]) -> str:
 def print_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title: str | None = None) -> None:
     """Print a table with every value in full. In a terminal, long cells are wrapped to fit its width.
 
-    For a long table in which each row should take one line, use `ops.terminal.listing.print_listing`.
+    For a long table in which each row should take one line, use `ops.terminal.listing.print_compact_table`.
     """
     if title is not None:
         echo(title)
@@ -183,10 +183,10 @@ def _value_to_text(value: object) -> str:
         return value
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
         return join_names(value)
-    return json_encoder()(value)
+    return get_stdout_json_encoder()(value)
 
 
-def json_encoder() -> Callable[[object], str]:
+def get_stdout_json_encoder() -> Callable[[object], str]:
     """Return a function that encodes a value as JSON, escaping non-ASCII characters unless stdout is UTF-8."""
     return _json_encoder_for(sys.stdout.encoding)
 

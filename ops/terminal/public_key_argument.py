@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from nodes.keys.public_keys import KeysError, load_public
+from nodes.keys.public_keys import KeysError, load_public_key
 
 
 class _PublicKeyFile(click.Path):
@@ -17,7 +17,7 @@ class _PublicKeyFile(click.Path):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         try:
-            return load_public(Path(os.fsdecode(super().convert(value, param, ctx))))
+            return load_public_key(Path(os.fsdecode(super().convert(value, param, ctx))))
         except KeysError as error:
             self.fail(str(error), param, ctx)
 

@@ -75,7 +75,7 @@ def date_limits_in_words(dated_times: DatedTimes, translate: Translations) -> st
         return dates_in_words(dated_times, translate)
     if has_weeks_per_meeting(dated_times.hours):
         return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=False)
-    dated_times = _as_part_of_all_weeks(
+    dated_times = _express_weeks_as_date_limits(
         dated_times._replace(hours=restrict_to_weeks(weekly_hours(dated_times), weeks_in(dated_times.hours)))
     )
     missing_times = dated_times._replace(stored=Times.of(dated_times.hours) - dated_times.stored)
@@ -93,7 +93,7 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
         return dates_in_words(dated_times, translate) or hours_in_words(dated_times.hours, translate)
     if has_weeks_per_meeting(dated_times.hours):
         return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=True)
-    weekly = _as_part_of_all_weeks(dated_times)
+    weekly = _express_weeks_as_date_limits(dated_times)
     if weekly.covers_all_times:
         return hours_in_words(weekly_hours(dated_times), translate)
     occurrences = weekly.occurrences()
@@ -169,7 +169,7 @@ def _weekly_dates_in_words(
     return ", ".join(filter(None, (hours, dates)))
 
 
-def _as_part_of_all_weeks(dated_times: DatedTimes) -> DatedTimes:
+def _express_weeks_as_date_limits(dated_times: DatedTimes) -> DatedTimes:
     """Treat a request that names its weeks as a limited part of the same meetings in every week."""
     if dated_times.calendar is None or not weeks_in(dated_times.hours):
         return dated_times

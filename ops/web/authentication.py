@@ -34,7 +34,7 @@ from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError
 from nodes.keys.key_file import parse_fields, read, store
 from nodes.keys.principals import principal
-from nodes.keys.public_keys import KeysError, allowed_files, file_name, is_principal_revoked, owner_of
+from nodes.keys.public_keys import KeysError, file_name, is_principal_revoked, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
 from ops.cluster.grants.log import GrantLog
@@ -95,7 +95,7 @@ class SignedInUser(NamedTuple):
         """The operator that this person may act as, or None."""
         return next((identity for identity in self.speaks_as if identity.kind == "operator"), None)
 
-    def actor_for(self, faculty_id: int) -> Principal | None:
+    def actor_for_faculty(self, faculty_id: int) -> Principal | None:
         """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""
         return self.operator or (faculty(faculty_id) if self.may_act_as(faculty(faculty_id)) else None)
 
@@ -119,7 +119,7 @@ class UserSessions:
         Without `log`, only the grants in files are known.
         """
         self._config = config
-        self._configured_people = dict(_parse_people(config.web.people))
+        self._principals_by_proxy_user = dict(_parse_people(config.web.people))
         self._directory = directory
         self._signed_out_directory = web_directory(directory) / "signed-out"
         self._cookie_signer = load_cookie_signer(directory)
@@ -163,7 +163,7 @@ class UserSessions:
         if self.grants.log.is_active:
             cookie = self.grants.redeem_link(link)
         else:
-            cookie = self._link_signer.dumps(link.hash) if self.grants.files.mark_used(link) else None
+            cookie = self._link_signer.dumps(link.hash) if self.grants.files.try_mark_link_used(link) else None
         if cookie is not None:
             self.record_in_audit_trail(self._user_for_link(link), "signed in")
         return cookie
@@ -225,7 +225,7 @@ class UserSessions:
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed = self._configured_people.get(normalize_nfc(name), ())
+        listed = self._principals_by_proxy_user.get(normalize_nfc(name), ())
         roles = [identity for identity in self.local_principals() if identity in listed]
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
             keys = {owner: self._allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
@@ -296,7 +296,7 @@ class UserSessions:
         """Return the fingerprint of one of a principal's allowed keys, or an empty string if it has none."""
         if self._config.security != CURVE:
             return ""
-        keys = [key for name, key in allowed_files(self._config.keys) if name == file_name(owner)]
+        keys = [key for name, key in list_allow_list_files(self._config.keys) if name == file_name(owner)]
         # A key that was revoked on another machine stays on this allow-list until it is revoked here too.
         return min(keys, key=lambda key: self.grants.is_key_revoked(owner, key), default="")
 
@@ -310,7 +310,7 @@ class UserSessions:
         if self._config.security != CURVE:
             return (Principal("operator", "local"), Principal("auditor", "local"), *of_faculties)
         keys_dir = self._config.keys
-        allowed_names = {name for name, _ in allowed_files(keys_dir)}
+        allowed_names = {name for name, _ in list_allow_list_files(keys_dir)}
         try:
             names = {Path(name).stem for name in os.listdir(secret_directory(keys_dir))}
         except FileNotFoundError:

@@ -13,7 +13,7 @@ INTERVAL_S: Final = 0.5
 RETRY_S: Final = 10.0
 
 
-async def forward_grants(grants: GrantStore) -> None:
+async def forward_grants_to_primary(grants: GrantStore) -> None:
     """Run until cancelled."""
     while True:
         await asyncio.sleep(INTERVAL_S)

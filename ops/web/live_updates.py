@@ -71,7 +71,7 @@ class LiveUpdateHub:
         self._frames_until_all_refreshed = 0
         """The number of further frames until every page has had its turn since the last change."""
         self._pending_updates: dict[str, Callable[[], Mapping[str, object]]] = {}
-        self._has_changes = asyncio.Event()
+        self._changes_pending_event = asyncio.Event()
         self._frame_emitted = asyncio.Event()
         self._is_closed = False
 
@@ -96,14 +96,14 @@ class LiveUpdateHub:
     def publish_lazily(self, subject: str, describe: Callable[[], Mapping[str, object]]) -> None:
         """Like `publish`, for a change that is costly to describe. `describe` is called at most once per frame."""
         self._pending_updates[subject] = describe
-        self._has_changes.set()
+        self._changes_pending_event.set()
 
     async def run(self) -> None:
         """Emit frames with the collected changes until cancelled."""
         while True:
             try:
                 async with asyncio.timeout(SILENT_S):
-                    await self._has_changes.wait()
+                    await self._changes_pending_event.wait()
             except TimeoutError:
                 self._emit_frame()
                 continue
@@ -138,7 +138,7 @@ class LiveUpdateHub:
             self._open_page_count -= 1
 
     def _emit_frame(self) -> None:
-        self._has_changes.clear()
+        self._changes_pending_event.clear()
         pending_updates, self._pending_updates = self._pending_updates, {}
         self._next_frame_number += 1
         self.version += bool(pending_updates)
@@ -147,7 +147,7 @@ class LiveUpdateHub:
             turns - 1 if pending_updates else max(self._frames_until_all_refreshed - 1, 0)
         )
         if self._frames_until_all_refreshed:
-            self._has_changes.set()  # keep the fast pace for the pages that wait for their turn
+            self._changes_pending_event.set()  # keep the fast pace for the pages that wait for their turn
         frame = {
             "place": self.current_cursor,
             "state": freshness_to_dict(self._get_freshness()),

@@ -36,7 +36,7 @@ from ops.text.translations import (
 from ops.web import sessions
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forked_workers import ForkedWorkerPool
-from ops.web.grant_forwarding import forward_grants
+from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.security_middleware import add_security_middleware, is_api_call
 from ops.web.sessions import LOAD_ANEW, current_user
@@ -191,7 +191,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 
 
-def download_endpoint(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
+def run_download_in_worker(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
     """Decorate an endpoint that writes a file, so that it runs in a worker process (see `ops.web.forked_workers`)."""
 
     async def run_in_worker(request: Request) -> Response:
@@ -200,8 +200,8 @@ def download_endpoint(endpoint: Callable[[Request], Response]) -> Callable[[Requ
     return run_in_worker
 
 
-def long_page_endpoint(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
-    """Like `download_endpoint`, for a page that lists or adds up a whole term."""
+def render_page_in_worker(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
+    """Like `run_download_in_worker`, for a page that lists or adds up a whole term."""
 
     async def run_in_worker(request: Request) -> Response:
         return await get_site_context(request).page_workers.render_in_worker(partial(endpoint, request))
@@ -241,7 +241,7 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
 @asynccontextmanager
 async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     site: SiteContext = app.state.site
-    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants(site.people.grants))]
+    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants_to_primary(site.people.grants))]
     async with AsyncExitStack() as stack:
         for part in site.parts:
             if part.running is not None:

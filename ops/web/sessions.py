@@ -73,7 +73,7 @@ class LoginRequiredMiddleware:
                 if person
                 else reject_websocket(WebSocket(scope, receive, send), LOAD_ANEW)
             )
-        elif self._depends_on_unread_log(connection, person):
+        elif self._session_depends_on_unread_log(connection, person):
             text = get_translations(preferred_language(connection))("session.starting")
             await PlainTextResponse(text, 503, {"Retry-After": "2", "Refresh": "2"})(scope, receive, send)
         elif person is None:
@@ -89,7 +89,7 @@ class LoginRequiredMiddleware:
                 response.delete_cookie(cookie_name(connection))
                 await response(scope, receive, send)
 
-    def _depends_on_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
+    def _session_depends_on_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
         """Return whether the part of the log that has not been read since startup may begin or end the session."""
         log = self._user_sessions.grants.log
         if log.is_complete() or (person is not None and (person.grant is None or not log.is_active)):

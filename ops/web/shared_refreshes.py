@@ -50,7 +50,7 @@ class SharedRefreshMiddleware:
         self._render_tasks: dict[_RenderingKey, asyncio.Task[list[Message]]] = {}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        view = self._shareable_view(scope)
+        view = self._shareable_view_key(scope)
         if view is None or (view not in self._render_tasks and len(self._render_tasks) >= VIEWS_MAX):
             await self._app(scope, receive, send)
             return
@@ -60,7 +60,7 @@ class SharedRefreshMiddleware:
         for message in await asyncio.shield(self._render_tasks[view]):
             await send(dict(message))  # outer middleware replaces the headers
 
-    def _shareable_view(self, scope: Scope) -> _RenderingKey | None:
+    def _shareable_view_key(self, scope: Scope) -> _RenderingKey | None:
         """Return what a request shows, or None if it must not be shared."""
         if scope["type"] != "http" or scope["method"] != "GET" or REFRESH_HEADER not in Headers(scope=scope):
             return None

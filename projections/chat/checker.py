@@ -24,7 +24,7 @@ class MembershipChecker:
 
     def __init__(self) -> None:
         self._groups: set[str] = set()
-        self._memberships: dict[str, set[str]] = {}
+        self._groups_by_user: dict[str, set[str]] = {}
         """Groups by user."""
 
         self._epoch = 0
@@ -46,18 +46,18 @@ class MembershipChecker:
             case "GroupDestroyed", str(group), _:
                 yield from self._check_groups_exist([group])
                 self._groups.discard(group)
-                for user in [user for user, user_groups in self._memberships.items() if group in user_groups]:
-                    yield from self._set_groups(user, self._memberships[user] - {group})
+                for user in [user for user, user_groups in self._groups_by_user.items() if group in user_groups]:
+                    yield from self._set_groups(user, self._groups_by_user[user] - {group})
             case "UserCreated", str(user), tuple(groups):
                 yield from self._check_groups_exist(groups)
                 yield from self._set_groups(user, set(groups))
             case "UserDestroyed", str(user), _:
-                self._memberships.pop(user, None)
+                self._groups_by_user.pop(user, None)
             case "Joined", str(user), str(group):
                 yield from self._check_groups_exist([group])
-                yield from self._set_groups(user, self._memberships.get(user, set()) | {group})
+                yield from self._set_groups(user, self._groups_by_user.get(user, set()) | {group})
             case "Left", str(user), str(group):
-                yield from self._set_groups(user, self._memberships.get(user, set()) - {group})
+                yield from self._set_groups(user, self._groups_by_user.get(user, set()) - {group})
             case "EpochBegun", int(epoch), _:
                 if epoch != self._epoch + 1:
                     yield f"lock service epoch {epoch} does not directly follow epoch {self._epoch}"
@@ -67,6 +67,6 @@ class MembershipChecker:
         yield from (f"there is no group {group!r}" for group in groups if group not in self._groups)
 
     def _set_groups(self, user: str, groups: set[str]) -> Iterator[str]:
-        self._memberships[user] = groups
+        self._groups_by_user[user] = groups
         if not groups:
             yield f"{user} is in no group"

@@ -145,6 +145,8 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "from_day": "limit_from_today",
         "has_met": "has_past_meeting",
         "outside": "spans_outside",
+        "span_on": "span_on_date",
+        "whole_days": "all_day_times",
         "within": "spans_overlapping",
     },
     "projections.rooms.domain.requirements": {
@@ -256,7 +258,11 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "projections.rooms.planning.preview_rows": {"RowPreparer.unpaired": "describe_unpaired"},
     "projections.rooms.planning.room_upgrades": {"improve": "improve_assignment"},
     "projections.rooms.planning.row_changes": {"RowMerger.has_values": "booking_matches_row"},
-    "projections.rooms.planning.row_dates": {"is_event": "is_short_event", "was_rounded": "was_rounded_to_weeks"},
+    "projections.rooms.planning.row_dates": {
+        "is_event": "is_short_event",
+        "was_rounded": "was_rounded_to_weeks",
+        "without_past": "limit_row_from_today",
+    },
     "projections.rooms.planning.row_pairing": {
         "ListRow.is_open": "is_unpaired",
         "RowPairing.is_own": "is_from_this_list",

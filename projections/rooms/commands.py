@@ -119,14 +119,16 @@ class Reserve(NamedTuple):
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
         if other is None or self[:_FIT_INDEX] != other[:_FIT_INDEX]:
             return False
-        return self.fit == other.fit or _sent_identity(self.fit or ANY) == _sent_identity(other.fit or ANY)
+        return self.fit == other.fit or _requirements_identity_as_sent(
+            self.fit or ANY
+        ) == _requirements_identity_as_sent(other.fit or ANY)
 
     def differs_only_in_requirements(self, other: Reserve) -> bool:
         """Return whether `other` asks for the same numbers of rooms, for the same program and term."""
         return self[:_FIT_INDEX] == other[:_FIT_INDEX]
 
 
-def _sent_identity(requirements: Requirements) -> tuple[Any, ...]:
+def _requirements_identity_as_sent(requirements: Requirements) -> tuple[Any, ...]:
     """Return the identity of requirements as sent. The primary replaces the hours and weeks of a list of dates."""
     return (requirements._replace(hours=(), weeks=0) if requirements.dates else requirements).identity
 

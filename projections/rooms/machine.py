@@ -23,7 +23,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions import administration, corrections, open_term, reinstatement, reserve, term_dates
 from projections.rooms.decisions.attributed_commands import decide_attributed
-from projections.rooms.decisions.directory_changes import change_directory
+from projections.rooms.decisions.directory_changes import decide_directory_change
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.domain.catalog import Catalog
@@ -100,7 +100,7 @@ class RoomsMachine:
             case SetTermDates():
                 return term_dates.set_term_dates(self.inventory, self.settings, command)
             case ChangeDirectory():
-                return change_directory(self.inventory, self.settings.bounds, command, now_us)
+                return decide_directory_change(self.inventory, self.settings.bounds, command, now_us)
             case RaiseAlert():
                 return administration.raise_alert(self.inventory, command)
         raise AssertionError(f"not a command of the rooms application: {command!r}")

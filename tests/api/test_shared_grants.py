@@ -285,7 +285,7 @@ def test_grants_are_listed_by_the_machine_that_created_them(api, other, operator
     new_token(Browser(other, "operator:local"), f"{term}-b")
     grants = grants_of(api.directory)
     for machine in "ab":
-        assert [grant.name for grant in grants.grants_created_on(machine) if term in grant.name] == [
+        assert [grant.name for grant in grants.grants_created_on_machine(machine) if term in grant.name] == [
             f"{term}-{machine}"
         ]
 

@@ -23,7 +23,7 @@ import click
 
 from es.replication.digests import INTERVAL_US
 from nodes.config.cluster import DEFAULT_SECURITY
-from ops.cluster.digest_status import digest_agreement
+from ops.cluster.digest_status import compare_state_digests
 from ops.cluster.status_polling import fetch_cluster_status
 from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
@@ -134,7 +134,7 @@ def _run(load: int, seconds: float, samples: Samples) -> None:
             samples.forks_ms += [report["fork_ms"] for report in reports()[before:] if "fork_ms" in report]
             time.sleep(SETTLE_S)
             samples.children += [report for report in reports() if "events" in report]
-            if digest_agreement(fetch_cluster_status(cluster.running.config)["servers"])["agree"] is False:
+            if compare_state_digests(fetch_cluster_status(cluster.running.config)["servers"])["agree"] is False:
                 raise click.ClickException("the servers' state digests differ")
 
 

@@ -24,7 +24,7 @@ from es.machine import Accepted
 from es.replication import events as kernel
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.replication.datadir import FIRST_EPOCH
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Proposal, Release, Reserve
 from projections.rooms.events import OPERATOR_ACTOR, faculty_actor
@@ -80,7 +80,7 @@ def write_logs(
                 raise click.UsageError(f"the log in {server.data} is not empty")
         names = tuple(server.name for server in config.servers)
         started = kernel.EpochStarted(config.preferred, names, "start", silence_ms=0, promote_ms=0)
-        batches = _History(configured_machine(config), first_us).batches(started, transactions, request, before)
+        batches = _History(create_configured_machine(config), first_us).batches(started, transactions, request, before)
         while portion := tuple(islice(batches, WRITTEN_BATCHES)):
             for log in logs:
                 log.write(LogWrite(portion, commit_seq=portion[-1].last_seq))

@@ -55,7 +55,7 @@ class Caller:
 
         The socket accepts no message before it is connected.
         """
-        return sockets.request_dealer(self.context, self.endpoint, self.peer, self.security, messages_max)
+        return sockets.connect_request_dealer(self.context, self.endpoint, self.peer, self.security, messages_max)
 
     def fresh(self) -> Socket:
         """Return a new REQ socket for a single transaction."""

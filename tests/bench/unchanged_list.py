@@ -24,7 +24,7 @@ from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from ops.log.reader import replay_committed_events
@@ -107,7 +107,7 @@ def _compare(api: Api, file: Path) -> dict[str, Any]:
     """Measure only the comparison and the results, with the list and the state already in memory."""
     config = api.cluster.config
     parsed_file = read_requests(file.read_bytes(), config.term, config.faculty_names())
-    state = replay_committed_events(config.servers[0].data, Fold([configured_machine(config)]))
+    state = replay_committed_events(config.servers[0].data, Fold([create_configured_machine(config)]))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     start_s = time.process_time()
     preview = preview_import(state, parsed_file.requests, config, config.term, ImportOptions(replaces=None))

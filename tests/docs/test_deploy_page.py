@@ -11,7 +11,7 @@ import pytest
 
 from es.file_descriptors import RESERVED
 from nodes.rooms.permissions import PROGRAMS
-from nodes.transport.connection_limits import limits_within
+from nodes.transport.connection_limits import limits_for_descriptor_count
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario
 
@@ -22,7 +22,10 @@ def test_unit_does_not_restart_after_errors_that_need_an_operator(tmp_path: Path
     unit = (tmp_path / "c/systemd/aulario-server-a.service").read_text(encoding="utf-8")
     settings = dict(line.split("=", 1) for line in unit.splitlines() if "=" in line)
     assert settings["RestartPreventExitStatus"].split() == [str(status) for status in (REFUSED, USAGE, INTEGRITY)]
-    assert limits_within(int(settings["LimitNOFILE"]) - RESERVED, [PROGRAMS], principals=10)[PROGRAMS].peers > 0
+    assert (
+        limits_for_descriptor_count(int(settings["LimitNOFILE"]) - RESERVED, [PROGRAMS], principals=10)[PROGRAMS].peers
+        > 0
+    )
 
 
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="needs systemd-analyze: apt-get install systemd")

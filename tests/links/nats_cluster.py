@@ -22,13 +22,13 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.jetstream.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.jetstream_setup import fill_stream, find_nats_server
+from ops.cluster.jetstream_setup import copy_log_to_stream, find_nats_server
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.status_polling import fetch_cluster_status, process_label
 from ops.config.directory import prepare_cluster
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import check_consistency, drain_load, poll_until
-from ops.lab.drills.fault_trial import await_ready, longest_gap_us
+from ops.lab.drills.fault_trial import await_ready, longest_completion_gap_us
 from ops.lab.scratch_directory import find_free_base_port
 from tests.crash.disks import scratch
 from tests.prove.command import command, replay, start
@@ -175,7 +175,7 @@ def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
             stack.callback(load.close)
             Proof(nats, cluster, load).wait_for_results()
         config = replace(witness_config, engine=nats.engine)
-        fill_stream(config, nats.engine)
+        copy_log_to_stream(config, nats.engine)
         with running_cluster(cluster_directory, config) as cluster:
             proof = Proof(nats, cluster, load)
             proof.wait_for_results()
@@ -184,7 +184,7 @@ def nats_cluster(count: int, seed: int) -> RunSeriesSummary:
                 fault(proof)
                 if not proof.wait_for_results():
                     problems.append(f"{fault.__name__}: no result within {RESULT_WITHIN_S:g} s")
-                pauses[f"{fault.__name__} ms"] = longest_gap_us(load.journal.spans, injected_us) // 1_000
+                pauses[f"{fault.__name__} ms"] = longest_completion_gap_us(load.journal.spans, injected_us) // 1_000
                 nats.start()
                 await_ready(cluster)
             drain_load(config, [load])

@@ -10,7 +10,7 @@ from threading import Event
 
 import pytest
 
-from ops.cluster.launcher import process_command
+from ops.cluster.launcher import process_cli_arguments
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import LaunchOptions, Supervisor
 from ops.lab.check_results import UnsupportedHost
@@ -69,7 +69,7 @@ class ReleasedCluster:
         self.machines.wait_until_ready()
 
     def start(self, machine, name):
-        command = [*process_command(self.machines.config(machine), name), "--dir", str(self.directory(machine))]
+        command = [*process_cli_arguments(self.machines.config(machine), name), "--dir", str(self.directory(machine))]
         with self.machines.on(machine):
             self._supervisors[machine].start({name: command})
 

@@ -30,7 +30,7 @@ from ops.lab.drills.fault_trial import (
     count_completed_during_fault,
     count_minority_results,
     inject_faults,
-    longest_gap_us,
+    longest_completion_gap_us,
     prepare_fault_context,
     run_load_generators,
     send_burst,
@@ -89,7 +89,7 @@ def run_trial(
         detect_ms=failover_epoch.silence_ms if failover_epoch else None,
         promote_ms=failover_epoch.promote_ms if failover_epoch else None,
         first_reply_ms=timeline.first_reply_ms,
-        unavailable_ms=longest_gap_us(loads[0].journal.spans, timeline.began_us) / 1_000,
+        unavailable_ms=longest_completion_gap_us(loads[0].journal.spans, timeline.began_us) / 1_000,
         heal_ms=heal_ms,
         failures=[
             *verdict.violation_messages(),

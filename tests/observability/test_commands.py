@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from ops.chat.bootstrap import ensure_config
+from ops.chat.bootstrap import ensure_chat_directory
 from ops.cli import cli
 from ops.cluster.prometheus import command
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, prometheus_port
@@ -93,7 +93,7 @@ def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(t
 
 def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
     rooms = prepare_cluster(tmp_path, base_port=30_000, faculties=1, overrides={})
-    chat = ensure_config(rooms, tmp_path)
+    chat = ensure_chat_directory(rooms, tmp_path)
     targets = {}
     for directory, *options in ((tmp_path,), (tmp_path, "--chat"), (chat,)):
         arguments = ["prometheus", "--dir", str(directory), "--write-only", *options]

@@ -13,7 +13,7 @@ from prometheus_client import CollectorRegistry, Gauge, generate_latest
 
 from nodes.config.cluster import http_address
 from nodes.process.exporter import HttpExporter
-from ops.chat.bootstrap import ensure_config
+from ops.chat.bootstrap import ensure_chat_directory
 from ops.cluster.prometheus import gateway as gateway_module
 from ops.cluster.prometheus.gateway import MetricsGateway
 from ops.config.directory import config_in_force, prepare_cluster
@@ -65,7 +65,7 @@ def test_added_faculty_becomes_a_scrape_target(gateway, tmp_path):
 
 
 def test_chat_servers_are_separate_scrape_targets(config, tmp_path):
-    chat = config_in_force(ensure_config(config, tmp_path))
+    chat = config_in_force(ensure_chat_directory(config, tmp_path))
     labels = [group["labels"] for group in targets(MetricsGateway(tmp_path, chat=True))]
     clusters = [target["cluster"] for target in labels if target["instance"] == "server-a"]
     assert clusters == [config.cluster_id, chat.cluster_id]

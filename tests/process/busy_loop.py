@@ -32,8 +32,8 @@ MESSAGE = b"\x01\x00\x00\x64" + bytes(100)
 def subscriber() -> int:
     """Run a subscriber whose queue a publisher fills repeatedly."""
     publishing, subscribing = sockets.context(), sockets.context()
-    pub = sockets.batch_pub(publishing, "tcp://127.0.0.1:*", OPEN)
-    sub = sockets.batch_sub(subscribing, sockets.bound_endpoint(pub), principals.server("a"), OPEN)
+    pub = sockets.bind_batch_publisher(publishing, "tcp://127.0.0.1:*", OPEN)
+    sub = sockets.subscribe_to_batches(subscribing, sockets.bound_endpoint(pub), principals.server("a"), OPEN)
     is_over = Event()
 
     def flood() -> None:
@@ -59,7 +59,7 @@ def subscriber() -> int:
 def router() -> int:
     """Run a ROUTER socket whose client repeatedly fills its queue and resets the connection."""
     context = sockets.context()
-    router_socket = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    router_socket = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     port = int(sockets.bound_endpoint(router_socket).rpartition(":")[2])
     for _ in range(ROUNDS):
         client = Thread(target=_flood_and_reset, args=(port,))

@@ -28,9 +28,9 @@ def test_invalid_peer_messages_are_counted_and_service_continues(
     frames = [frame for frame in crafted() if len(frame) + ROOM_BYTES <= BEAT_FRAME_BYTES_MAX]
     with sockets.context() as context:
         if port == "repair":
-            socket = sockets.repair_dealer(context, leader.repair, principals.server(leader.name), security)
+            socket = sockets.connect_repair_dealer(context, leader.repair, principals.server(leader.name), security)
         else:
-            socket = sockets.witness_dealer(context, config.witness.endpoint, security)
+            socket = sockets.connect_witness_dealer(context, config.witness.endpoint, security)
         http = (leader if port == "repair" else config.witness).http
         peer, ignored_before = RawPeer(socket), ignored(http)
         try:

@@ -20,7 +20,7 @@ from nodes.config.cluster import PROFILES
 from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
 from nodes.replication.snapshots.files import DIRECTORY
 from nodes.replication.snapshots.manager import FROM_THE_LOG
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.prometheus.command import is_ready, prometheus_url
 from ops.cluster.supervisor import PLAIN, LaunchOptions
@@ -145,7 +145,7 @@ def test_a_server_with_corrupted_memory_takes_its_snapshots_from_the_log(diverge
 def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diverged: Diverged) -> None:
     diverged.run_c("healthy")
     status, config = diverged.await_agreement(), diverged.running.config
-    seq, replayed = status["state_digests"]["seq"], Fold([configured_machine(config)])
+    seq, replayed = status["state_digests"]["seq"], Fold([create_configured_machine(config)])
     with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:
         catch_up(replayed, log, seq)
     digest = state_digest(replayed).hex()

@@ -123,7 +123,7 @@ def _program_request_fault(frame: bytes, decoded: tuple[ProgramRequest | Malform
 def _beat_fault(frame: bytes, heartbeat: wire_beats.ServerHeartbeat | None) -> str | None:
     if heartbeat is None:
         return None
-    if wire_beats.decode_node_beat(wire_beats.encode_node_beat(heartbeat)) != heartbeat:
+    if wire_beats.decode_node_heartbeat(wire_beats.encode_node_heartbeat(heartbeat)) != heartbeat:
         return "a heartbeat does not round-trip"
     if len(frame) > wire_beats.BEAT_BYTES_MAX or any(
         len(text) > TEXT_CHARS for text in (heartbeat.node, *heartbeat.in_sync)
@@ -165,7 +165,7 @@ DECODERS: Final = (
     Decoder("decode_answers", wire.decode_answers, _answers_fault),
     Decoder("decode_closing", wire.decode_any_reply, _closing_fault),
     Decoder("decode_program_request", wire.decode_program_request, _program_request_fault),
-    Decoder("decode_node_beat", wire_beats.decode_node_beat, _beat_fault),
+    Decoder("decode_node_heartbeat", wire_beats.decode_node_heartbeat, _beat_fault),
     Decoder("unpack", unpack, _message_fault, (RemoteProtocolError,)),
     Decoder("unpack_register", unpack_register, _register_fault, (RemoteProtocolError,)),
     Decoder("decode_batch", decode_batch, _batch_fault, (RemoteProtocolError,)),

@@ -21,7 +21,7 @@ from hypothesis import strategies as st
 from es.codec import HASH_BYTES, LogEntry, encode_batch
 from es.log.signed_checkpoint import SIGNATURE_BYTES, Checkpoint, SignedCheckpoint, encode
 from es.replication.messages import Member, Message, Register, pack, sorted_members
-from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
@@ -104,7 +104,7 @@ heartbeat_frames = st.builds(
     st.booleans(),
     st.just("tcp://127.0.0.1:1"),
     st.sampled_from([(), ("a",), ("a", "b")]),
-).map(encode_node_beat)
+).map(encode_node_heartbeat)
 
 
 @st.composite

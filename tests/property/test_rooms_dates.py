@@ -191,7 +191,7 @@ MUTANTS = {
         (corrections._Correction, "_apply_amendment", lambda *_: None),
         (corrections._Correction, "_verify_event", lambda *_: None),
     ],
-    "extra rooms are added": [(requested_changes, "_granted_count", lambda _: 9)],
+    "extra rooms are added": [(requested_changes, "_granted_room_count", lambda _: 9)],
     "a faculty takes kept rooms": [(requested_changes, "is_operator", lambda _: True)],
 }
 

@@ -25,15 +25,15 @@ from nodes.process.loop import read_clock
 from nodes.rooms import principals
 from nodes.rooms.clients.sustained_load import FIRST_CLIENT_ID, SustainedLoad
 from nodes.rooms.key_provisioning import ensure_keys
-from ops.cluster.digest_status import digest_agreement
-from ops.cluster.launcher import process_command
+from ops.cluster.digest_status import compare_state_digests
+from ops.cluster.launcher import process_cli_arguments
 from ops.cluster.prometheus.command import is_ready, prometheus_url
 from ops.cluster.status_polling import fetch_cluster_status, process_label, urls_by_process_name, why_cluster_not_ready
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
 from ops.config.directory import config_in_force, log_directory
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.consistency_check import check_consistency, drain_load
-from ops.lab.drills.fault_trial import longest_gap_us
+from ops.lab.drills.fault_trial import longest_completion_gap_us
 from ops.lab.scratch_directory import find_free_base_port, scratch_directory
 from tests.observability.queries import ask
 from tests.process.running_cluster import metrics
@@ -88,7 +88,9 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     )
     try:
         dir_option = "--dir", str(directory)
-        supervisor.start({name: [*process_command(config, name), *dir_option] for name in urls_by_process_name(config)})
+        supervisor.start(
+            {name: [*process_cli_arguments(config, name), *dir_option] for name in urls_by_process_name(config)}
+        )
         supervisor.await_ready(lambda: why_cluster_not_ready(fetch_cluster_status(config)), READY_WITHIN_S)
         if is_watched:
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
@@ -148,7 +150,7 @@ def _lacks_digest(config: ClusterConfig, name: str) -> str | None:
 def _lacks_comparison(config: ClusterConfig) -> str | None:
     return (
         "no state digests were compared"
-        if digest_agreement(fetch_cluster_status(config)["servers"])["agree"] is None
+        if compare_state_digests(fetch_cluster_status(config)["servers"])["agree"] is None
         else None
     )
 
@@ -167,7 +169,7 @@ def _order(config: ClusterConfig) -> list[str]:
 
 def _pause_ms(load: SustainedLoad, began_us: int) -> int:
     spans: list[RequestSpan] = list(load.journal.spans)
-    return longest_gap_us(spans, began_us) // 1_000
+    return longest_completion_gap_us(spans, began_us) // 1_000
 
 
 def extract_release(release: str, directory_root: Path) -> Mapping[str, str]:

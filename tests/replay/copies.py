@@ -89,7 +89,7 @@ def _summary(copy):
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
     summary["the read model's _catalogs"] = list(summary["the read model's _catalogs"])
-    summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_indexes
+    summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_term_index_by_value
     summary["the read model's terms"] = list(copy.history.terms)
     for term in copy.history.terms.values():
         for name in TermRoomHistory.__slots__:

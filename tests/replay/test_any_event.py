@@ -12,7 +12,7 @@ from es.log.snapshot import state_digest
 from es.replication.fold import Fold
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.log_point import SequencePoint
-from ops.log.reader import batches_until, open_log_readonly, replay_committed_events
+from ops.log.reader import open_log_readonly, read_batches_until, replay_committed_events
 from ops.rooms.options.allocation_filter import AllocationFilter
 from projections.rooms.commands import CorrectPlacements, PlacementChange, Reserve, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -103,7 +103,7 @@ def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_p
     for seq in range(1, recording.history.seq, 17):  # some of these are inside a batch
         state = Fold([RoomsMachine(CATALOG)])
         with open_log_readonly(data_dir) as log:
-            for batch in batches_until(log, 1, seq):
+            for batch in read_batches_until(log, 1, seq):
                 state.apply(batch)
         assert (state.seq, state_digest(state)) == (seq, recording.digests[seq])
         history = replay_committed_events(data_dir, RequestHistory(), at=SequencePoint(seq))

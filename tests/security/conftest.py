@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from nodes.keys.public_keys import remove_allowed
+from nodes.keys.public_keys import remove_from_allow_list
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal
 from ops.config.directory import log_directory, prepare_cluster
@@ -36,7 +36,7 @@ def running(tmp_path_factory: pytest.TempPathFactory, journal: Journal) -> Itera
     ensure_keys(config, map(principal, (*EXTRA_PRINCIPALS, *REVOKED_PRINCIPALS)))
     with cluster(directory, settings=SETTINGS) as started:
         for name in REVOKED_PRINCIPALS:
-            assert remove_allowed(config.keys, principal(name))
+            assert remove_from_allow_list(config.keys, principal(name))
         wait_for(lambda: _have_all_reloaded_keys(started), "every process has read the keys again")
         started.wait_ready()
         yield started

@@ -28,7 +28,7 @@ def listen(is_busy: bool) -> None:
 
     A busy listener prints "busy" when the first message arrives, and reads nothing until its stdin is closed.
     """
-    router = sockets.request_router(sockets.context(), "tcp://127.0.0.1:*", OPEN)
+    router = sockets.bind_request_router(sockets.context(), "tcp://127.0.0.1:*", OPEN)
     os.write(1, f"{sockets.bound_endpoint(router)}\n".encode())
     if is_busy:
         router.poll()

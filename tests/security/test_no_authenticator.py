@@ -11,7 +11,7 @@ import pytest
 import zmq
 
 from es.replication.clock_reading import ClockReading
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms.permissions import PROGRAMS, ROLES
@@ -25,32 +25,38 @@ A, B, F1, P1 = server("a"), server("b"), faculty(1), program(1)
 NAMES = (A.name, B.name)
 ANY_PORT = "tcp://127.0.0.1:*"
 LISTENERS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
-    authorization.REQUESTS: (A, sockets.request_router),
-    authorization.HEARTBEATS: (A, sockets.heartbeat_pub),
-    authorization.BATCHES: (A, sockets.batch_pub),
-    authorization.BEACONS: (A, sockets.beacon_pub),
-    authorization.REPAIR: (A, sockets.repair_router),
-    authorization.WITNESS: (WITNESS, sockets.witness_router),
-    PROGRAMS: (F1, partial(sockets.request_router, door=PROGRAMS)),
+    authorization.REQUESTS: (A, sockets.bind_request_router),
+    authorization.HEARTBEATS: (A, sockets.bind_heartbeat_publisher),
+    authorization.BATCHES: (A, sockets.bind_batch_publisher),
+    authorization.BEACONS: (A, sockets.bind_beacon_publisher),
+    authorization.REPAIR: (A, sockets.bind_repair_router),
+    authorization.WITNESS: (WITNESS, sockets.bind_witness_router),
+    PROGRAMS: (F1, partial(sockets.bind_request_router, door=PROGRAMS)),
 }
 """The owner and socket factory of each listener."""
 
 CLIENTS: dict[str, tuple[Principal, Callable[[Context, str, CurveSecurity], Socket]]] = {
     authorization.REQUESTS: (
         F1,
-        lambda context, endpoint, security: sockets.request_dealer(context, endpoint, A, security),
+        lambda context, endpoint, security: sockets.connect_request_dealer(context, endpoint, A, security),
     ),
     authorization.HEARTBEATS: (
         F1,
-        lambda context, endpoint, security: sockets.heartbeat_sub(context, endpoint, b"", A, security),
+        lambda context, endpoint, security: sockets.subscribe_to_heartbeats(context, endpoint, b"", A, security),
     ),
-    authorization.BATCHES: (B, lambda context, endpoint, security: sockets.batch_sub(context, endpoint, A, security)),
-    authorization.BEACONS: (B, lambda context, endpoint, security: sockets.beacon_sub(context, endpoint, A, security)),
+    authorization.BATCHES: (
+        B,
+        lambda context, endpoint, security: sockets.subscribe_to_batches(context, endpoint, A, security),
+    ),
+    authorization.BEACONS: (
+        B,
+        lambda context, endpoint, security: sockets.subscribe_to_beacons(context, endpoint, A, security),
+    ),
     authorization.REPAIR: (
         B,
-        lambda context, endpoint, security: sockets.repair_dealer(context, endpoint, A, security),
+        lambda context, endpoint, security: sockets.connect_repair_dealer(context, endpoint, A, security),
     ),
-    authorization.WITNESS: (A, sockets.witness_dealer),
+    authorization.WITNESS: (A, sockets.connect_witness_dealer),
     PROGRAMS: (P1, lambda context, endpoint, security: sockets.request_req(context, endpoint, F1, security)),
 }
 """An authorized principal and its socket factory, for each listener."""
@@ -109,7 +115,7 @@ def test_cp11_listener_without_an_authenticator_admits_no_client(tmp_path: Path,
     for key_owner in (A, B, WITNESS, F1, P1):
         keys = new_keys(key_owner, "2026-01-31T12:00:00Z")
         save_secret(tmp_path, keys)
-        save_allowed(tmp_path, keys.public)
+        add_to_allow_list(tmp_path, keys.public)
     processes = {
         principal: Process(tmp_path, principal, stack)
         for principal in {principal for principal, _ in LISTENERS.values()}

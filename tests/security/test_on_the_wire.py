@@ -150,7 +150,7 @@ class RecordedClient:
         stack.callback(relay.close)
         context = stack.enter_context(sockets.context())
         security = CurveSecurity(cluster.config.keys, FACULTY, [server.name for server in cluster.config.servers])
-        self.socket = sockets.request_dealer(
+        self.socket = sockets.connect_request_dealer(
             context, f"tcp://127.0.0.1:{relay.port}", principals.server(active), security
         )
         stack.callback(self.socket.close)

@@ -145,7 +145,7 @@ class EngineCluster(FaultyCluster):
         if node.lives != life or not pending or pending[0] is not message:
             return
         if node.paused_until_us > self.now_us:
-            self._postpone(node, self._retry, node, life, message)
+            self._postpone_until_resumed(node, self._retry, node, life, message)
             return
         self.send(node.name, ENGINE.node, self._arrive, node, life, message)
         self.call_later(self.random_between(*RETRY_US), self._retry, node, life, message)
@@ -164,7 +164,7 @@ class EngineCluster(FaultyCluster):
         if node.lives != life or not connection.pending or connection.pending[0] is not message:
             return
         if node.paused_until_us > self.now_us:
-            self._postpone(node, self._answered, _, node, life, message, answer)
+            self._postpone_until_resumed(node, self._answered, _, node, life, message, answer)
             return
         connection.on_answer(answer)
         if connection.pending:

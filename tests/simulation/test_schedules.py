@@ -18,9 +18,9 @@ from ops.lab.sim.suite import (
     LOADS,
     ONE_ROUND_TRIP_LOADS,
     SeededSchedule,
-    run_parallel,
     run_schedule,
     run_schedules,
+    run_schedules_in_parallel,
 )
 from projections.rooms.directory.events import DirectoryChange
 from tests.simulation.known_schedules import REGRESSIONS, Regression
@@ -103,6 +103,6 @@ def test_parallel_run_gives_the_same_totals_as_a_single_process(monkeypatch: pyt
     totals_by_job_count = []
     for jobs in (1, 2):
         with open_pool(jobs) as pool:
-            totals_by_job_count.append(list(run_parallel(pool, [LEDGER], seeds, None)))
+            totals_by_job_count.append(list(run_schedules_in_parallel(pool, [LEDGER], seeds, None)))
     assert totals_by_job_count[0] == totals_by_job_count[1]
     assert totals_by_job_count[0][-1].schedules == len(seeds)

@@ -17,7 +17,7 @@ from playwright.sync_api import Browser, Error, Page, expect
 
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import faculty
-from ops.chat.bootstrap import create_and_allow_keys, ensure_config
+from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.config.directory import config_in_force
 from ops.config.web_address import web_base_url
@@ -68,7 +68,7 @@ def directory(tmp_path_factory: pytest.TempPathFactory, socket_directory: Path) 
     assert aulario("init", "--dir", cluster_directory, "--base-port", find_free_base_port()).returncode == 0
     with (cluster_directory / "aulario.toml").open("a") as file:
         file.write(WEB % socket_directory)
-    messenger = config_in_force(ensure_config(config_in_force(cluster_directory), cluster_directory))
+    messenger = config_in_force(ensure_chat_directory(config_in_force(cluster_directory), cluster_directory))
     create_and_allow_keys(messenger.keys, [Principal("user", "ana"), Principal("user", "luis@example.edu")])
     with pages_of(cluster_directory):
         yield cluster_directory

@@ -8,7 +8,7 @@ from io import BytesIO
 from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
 
-from nodes.rooms.catalog_file import catalog_text
+from nodes.rooms.catalog_file import format_catalog_csv
 from projections.rooms.domain.catalog import default_catalog
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
@@ -17,7 +17,7 @@ SETTINGS = {"AULARIO_NOW": "2026-08-24"}
 def open_small_term(site, term, tmp_path):
     """Open a term with the first rooms of two sample buildings, because axe is slow on a form with 440 rooms."""
     rooms = [room for room in default_catalog().single_rooms if re.fullmatch("B0[12]-[CL]0.", room.id)]
-    (tmp_path / "rooms.csv").write_text(catalog_text(rooms), encoding="utf-8")
+    (tmp_path / "rooms.csv").write_text(format_catalog_csv(rooms), encoding="utf-8")
     site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
 
 

@@ -63,7 +63,7 @@ def apply_mutant(mutant: Mutant | None) -> Iterator[None]:
 
 _on_register = Replica._on_register
 _try_promotion = Replica._try_promotion
-_on_granted = Replica._on_granted
+_on_granted = Replica._on_prevote_granted
 _node_init = DataNode.__init__
 
 
@@ -128,7 +128,7 @@ def _swap_at_any_age(self: Witness, swap: CompareAndSwap, register: Register, no
     return _compare_and_swap(self, swap._replace(said_us=now_us), register, now_us)
 
 
-def _trust_hint(self: Replica, epoch: int, now: ClockReading) -> None:
+def _trust_epoch_hint(self: Replica, epoch: int, now: ClockReading) -> None:
     if self.node.register is not None:
         self._on_register(self.node.register._replace(epoch=epoch), now)
 
@@ -147,7 +147,7 @@ def _claim_before_promise(self: Replica, grant: Granted, now: ClockReading) -> N
     ):
         self._promotion_cause, self._promotion_started_us = "failover", now.boot_us
         self._primary_silence_us = backup_role.primary_silence_us(now.boot_us)
-        self._start_claim("prevote granted for an epoch already promised", now)
+        self._start_primary_claim("prevote granted for an epoch already promised", now)
 
 
 def _init_without_run_id(self: DataNode, *arguments: Any) -> None:
@@ -184,7 +184,7 @@ def _commit_point_of_peers(
     return min((acked.get(member, 0) for member in required_members if member != me), default=durable_seq)
 
 
-def _always_two_copies(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
+def _always_report_two_copies(*arguments: Any) -> int:  # noqa: ARG001 - patched signature
     return 2
 
 
@@ -215,7 +215,7 @@ def _read_before_opening(self: PrimaryRole, waiter: Any, application: str, comma
 
 def _drop_backup_without_witness(self: PrimaryRole, now_us: int) -> None:
     late_members = [
-        member for member in self.required_members if member != self.node.me and self._is_late(member, now_us)
+        member for member in self.required_members if member != self.node.me and self._is_ack_overdue(member, now_us)
     ]
     if not late_members:
         _request_in_sync_change(self, now_us)
@@ -256,7 +256,7 @@ def _request_change_with_pending(self: PrimaryRole, now_us: int) -> None:
 
 
 def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
-    if self.pending is not None and self._is_late(self.pending, now_us):
+    if self.pending is not None and self._is_ack_overdue(self.pending, now_us):
         self.pending = None
     _request_in_sync_change(self, now_us)
 
@@ -330,7 +330,7 @@ MUTANTS: dict[str, Mutant] = {
     "late promise": Mutant(
         "R5",
         "a backup claims the next epoch while it still acknowledges this one",
-        ((Replica, "_on_granted", _claim_before_promise),),
+        ((Replica, "_on_prevote_granted", _claim_before_promise),),
     ),
     "promise not stored": Mutant(
         "R5", "a backup forgets its promised epoch when it restarts", ((DataNode, "promise_epoch", _promise_in_memory),)
@@ -349,7 +349,9 @@ MUTANTS: dict[str, Mutant] = {
         ((Replica, "_on_register", _keep_answers_when_deposed), (DataNode, "commit_to", _commit_and_answer_stale)),
     ),
     "copies assumed": Mutant(
-        "R1", "a reply reports a copy that was never acknowledged", ((primary, "count_copies", _always_two_copies),)
+        "R1",
+        "a reply reports a copy that was never acknowledged",
+        ((primary, "count_copies", _always_report_two_copies),),
     ),
     "early duplicate answer": Mutant(
         "R1",
@@ -370,7 +372,7 @@ MUTANTS: dict[str, Mutant] = {
     "hint believed": Mutant(
         "R15",
         "a node adopts a newer epoch announced by a peer without asking the witness",
-        ((Replica, "_on_epoch_hint", _trust_hint),),
+        ((Replica, "_on_epoch_hint", _trust_epoch_hint),),
     ),
     "unconfirmed beacon believed": Mutant(
         "R15",

@@ -16,7 +16,7 @@ _step = Witness.step
 
 
 def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
-    self._send_leaving(successor)
+    self._send_leave_notice(successor)
     assert self.leading is not None
     self.leading.cancel_handover()
 

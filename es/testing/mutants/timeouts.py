@@ -23,7 +23,7 @@ from es.testing.mutants import Mutant
 LONG_AGO_US = -(1 << 60)
 
 _replica_init = Replica.__init__
-_on_granted = Replica._on_granted
+_on_granted = Replica._on_prevote_granted
 _on_beacon = BackupRole.on_beacon
 _on_beacon_ack = PrimaryRole.on_beacon_ack
 _adopt = DataNode.adopt
@@ -36,7 +36,7 @@ def _start_without_grace(self: Replica, *arguments: Any) -> None:
     self.following.heard_us = LONG_AGO_US
 
 
-def _take_late_grant(self: Replica, grant: Granted, now: ClockReading) -> None:
+def _accept_late_prevote_grant(self: Replica, grant: Granted, now: ClockReading) -> None:
     if self.following is not None and grant.epoch == self.node.epoch and self.role is Role.FOLLOWING:
         self.following.heard_us = min(self.following.heard_us, now.boot_us - self.node.timing.grace_us)
     _on_granted(self, grant, now)
@@ -117,7 +117,7 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     "grant after the primary spoke": Mutant(
         "R5",
         "a grant is used although the primary has been heard since the prevote",
-        ((Replica, "_on_granted", _take_late_grant),),
+        ((Replica, "_on_prevote_granted", _accept_late_prevote_grant),),
     ),
     "silence by the primary's clock": Mutant(
         "R5",
@@ -157,7 +157,7 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     "outage never extended": Mutant(
         "R13",
         "outages are never logged, so holds expire during them",
-        ((PrimaryRole, "_schedule_extension", _skip_extension),),
+        ((PrimaryRole, "_schedule_deadline_extension", _skip_extension),),
     ),
     "time of a deposed primary": Mutant(
         "R13",

@@ -7,10 +7,10 @@ from nodes.config.cluster.defaults import (
     PORT_MAX,
     FacultyName,
     check_base_port,
+    connection_pattern_of,
     default_faculty,
     default_server,
     default_witness,
-    pattern_of,
     single_host_config,
 )
 from nodes.config.cluster.model import (
@@ -82,10 +82,10 @@ __all__ = [
     "TimingConfig",
     "WitnessConfig",
     "check_base_port",
+    "connection_pattern_of",
     "default_faculty",
     "default_server",
     "default_witness",
     "http_address",
-    "pattern_of",
     "single_host_config",
 ]  # fmt: skip

@@ -104,7 +104,7 @@ def default_faculty(
     """
     faculty_name = faculty_name or FacultyName(f"Facultad {faculty_id}", {})
     endpoint, http_address = endpoints or _default_endpoints(faculty_id, base_port)
-    pattern = pattern_of(faculty_id, pattern or BOTH)
+    pattern = connection_pattern_of(faculty_id, pattern or BOTH)
     return FacultyConfig(
         id=faculty_id,
         name=faculty_name.name,
@@ -117,7 +117,7 @@ def default_faculty(
     )
 
 
-def pattern_of(faculty_id: int, requested_pattern: str) -> str:
+def connection_pattern_of(faculty_id: int, requested_pattern: str) -> str:
     """Return a faculty's connection pattern: `async`, or `lbb` (request-reply through a load-balancing broker).
 
     `requested_pattern` is the choice for the whole cluster. With BOTH, odd faculty ids get `async` and even ones `lbb`.

@@ -99,7 +99,7 @@ class TimingConfig:
             if not 1 <= value <= MILLISECONDS_MAX:
                 raise ConfigError(f"timing.{item.name}", f"must be between 1 and {MILLISECONDS_MAX}, not {value}")
         for order in TIMING_ORDERS:
-            self._check_order(order)
+            self._check_interval_order(order)
         silence_ms = self.hb_interval_ms * self.hb_liveness
         if silence_ms > self.grace_ms:
             raise ConfigError(
@@ -109,7 +109,7 @@ class TimingConfig:
                 ("timing.hb_interval_ms", "timing.grace_ms"),
             )
 
-    def _check_order(self, order: IntervalConstraint) -> None:
+    def _check_interval_order(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)
         if not order.holds(lesser_ms, greater_ms):

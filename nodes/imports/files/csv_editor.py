@@ -20,14 +20,14 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
     If the encoding cannot hold the new text, the result is UTF-8 with a byte order mark, which spreadsheets need in
     order to recognize it.
     """
-    encoding = _encoding_of(data)
+    encoding = _detect_encoding(data)
     text = data.decode(encoding)
     parts, line = [_BOM] if text.startswith(_BOM) else [], 1
-    for fields, end in _raw_records(text.removeprefix(_BOM), separator):
+    for fields, end in _split_raw_records(text.removeprefix(_BOM), separator):
         lines = 1 + len(_LINE_END.findall("".join(fields)))
         for column, value in cells.get(line, {}).items():
             fields += [""] * (column + 1 - len(fields))
-            fields[column] = _quoted(value, separator)
+            fields[column] = _quote_field(value, separator)
         parts += separator.join(fields), end
         line += lines
     edited = "".join(parts)
@@ -40,7 +40,7 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
     return (_BOM + edited).encode(), encoding == "ascii"
 
 
-def _encoding_of(data: bytes) -> str:
+def _detect_encoding(data: bytes) -> str:
     for byte_order_mark, encoding in _ENCODINGS.items():
         if data.startswith(byte_order_mark):
             return encoding
@@ -50,7 +50,7 @@ def _encoding_of(data: bytes) -> str:
         return WESTERN
 
 
-def _raw_records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:
+def _split_raw_records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:
     """Yield the fields of each record as they are written, including quotes, and its line ending."""
     pattern = re.compile(rf'((?:"[^"]*(?:""[^"]*)*"?)?[^{separator}\r\n]*)({separator}|\r\n|\r|\n|\Z)')
     fields = []
@@ -63,6 +63,6 @@ def _raw_records(text: str, separator: str) -> Iterator[tuple[list[str], str]]:
             fields = []
 
 
-def _quoted(value: str, separator: str) -> str:
+def _quote_field(value: str, separator: str) -> str:
     escaped = value.replace('"', '""')
     return f'"{escaped}"' if separator in value or escaped != value else value

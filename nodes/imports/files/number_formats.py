@@ -45,14 +45,14 @@ def parse_format(code: str) -> NumberFormat | None:
     return NumberFormat(tuple(parts[0]), tuple(parts[1]) if len(parts) > 1 else ())
 
 
-def format_general(value: float) -> str:
+def format_plain_number(value: float) -> str:
     """Format a number without a number format. Spreadsheets show 15 digits, which hides rounding errors."""
     return str(int(value)) if value == int(value) else f"{value:.15g}"
 
 
 def format_as_displayed(value: float, number_format: NumberFormat | str | None) -> str:
     """Return the text that a cell displays, given its format or the localized text that an ODS file stores."""
-    general_text = format_general(value)
+    general_text = format_plain_number(value)
     if isinstance(number_format, NumberFormat):
         return _apply_format(number_format, Decimal(general_text))
     if not number_format or re.sub(r"[\s.,']", "", number_format) == general_text.replace(".", ""):

@@ -55,14 +55,14 @@ class SheetDetails:
     formats: dict[Place, NumberFormat | str] = field(default_factory=dict)
 
 
-def read_details(archive: ZipFile) -> Mapping[str, SheetDetails]:
+def read_sheet_details(archive: ZipFile) -> Mapping[str, SheetDetails]:
     """Return the details of each sheet by name. The result is empty for XLSB files, which contain no XML sheets."""
     if "content.xml" in archive.namelist():
-        return dict(_ods_sheets(archive))
-    return dict(_xlsx_sheets(archive)) if "xl/workbook.xml" in archive.namelist() else {}
+        return dict(_read_ods_sheets(archive))
+    return dict(_read_xlsx_sheets(archive)) if "xl/workbook.xml" in archive.namelist() else {}
 
 
-def _ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
+def _read_ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     with archive.open("content.xml") as content:
         details, row = SheetDetails(), 0
         for _, element in iterparse(content):
@@ -70,7 +70,7 @@ def _ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
                 yield element.get(f"{_TABLE}name", ""), details
                 details, row = SheetDetails(), 0
             elif element.tag == f"{_TABLE}table-row":
-                rows = range(row, row + _count_attribute(element, "number-rows-repeated"))
+                rows = range(row, row + _read_count_attribute(element, "number-rows-repeated"))
                 _read_ods_row(element, rows[:_REPEATS_MAX], details)
                 row = rows.stop
                 element.clear()
@@ -81,24 +81,24 @@ def _read_ods_row(element: Element, rows: range, details: SheetDetails) -> None:
         details.hidden.update(rows)
     columns = range(0)
     for cell in element:
-        columns = range(columns.stop, columns.stop + _count_attribute(cell, "number-columns-repeated"))
+        columns = range(columns.stop, columns.stop + _read_count_attribute(cell, "number-columns-repeated"))
         places = ((row, column) for row in rows for column in columns[:_REPEATS_MAX])
-        if (span := _count_attribute(cell, "number-rows-spanned")) > 1:
+        if (span := _read_count_attribute(cell, "number-rows-spanned")) > 1:
             details.merged.append(((rows.start, columns.start), (rows.start + span - 1, columns.start)))
         value_type = cell.get(f"{_OFFICE}value-type")
         if cell.get(f"{_CALC}value-type") == "error":
-            details.errors.update(dict.fromkeys(places, _ods_text(cell)))
+            details.errors.update(dict.fromkeys(places, _read_ods_cell_text(cell)))
         elif value_type == "float":
-            details.formats.update(dict.fromkeys(places, _ods_text(cell)))
+            details.formats.update(dict.fromkeys(places, _read_ods_cell_text(cell)))
         elif cell.get(f"{_TABLE}formula") and not value_type:
             details.unevaluated += places
 
 
-def _ods_text(cell: Element) -> str:
+def _read_ods_cell_text(cell: Element) -> str:
     return "".join(text for child in cell if child.tag.endswith("}p") for text in child.itertext()).strip()
 
 
-def _count_attribute(element: Element, name: str) -> int:
+def _read_count_attribute(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
 
 
@@ -116,8 +116,8 @@ def xlsx_sheet_files(archive: ZipFile) -> Iterator[tuple[str, str]]:
         yield sheet.get("name", ""), posixpath.join("/xl", target).lstrip("/")
 
 
-def _xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
-    formats = _xlsx_formats(archive)
+def _read_xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
+    formats = _read_xlsx_number_formats(archive)
     for name, file in xlsx_sheet_files(archive):
         xml, details = archive.read(file), SheetDetails()
         details.hidden.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
@@ -139,7 +139,7 @@ def _find_with_positions(pattern: re.Pattern[bytes], xml: bytes) -> Iterator[tup
             yield match, (int(address[2]) - 1, column_index(address[1].decode()))
 
 
-def _xlsx_formats(archive: ZipFile) -> Mapping[bytes, NumberFormat]:
+def _read_xlsx_number_formats(archive: ZipFile) -> Mapping[bytes, NumberFormat]:
     """Return the supported number formats by style index."""
     if "xl/styles.xml" not in archive.namelist():
         return {}

@@ -158,7 +158,7 @@ def read_content(file: IO[bytes]) -> bytes:
     return data
 
 
-def read_source(data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX) -> DecodedFile:
+def read_candidate_tables(data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX) -> DecodedFile:
     """Return the candidate tables of a file, or raise `InvalidImportFile`.
 
     With `verbatim`, cells are read as stored: escapes are kept, number formats are ignored and error cells are empty.
@@ -260,7 +260,7 @@ def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
     return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
 
 
-def check_length(rows: Sequence[Row], *, is_truncated: bool = False) -> None:
+def check_row_limit(rows: Sequence[Row], *, is_truncated: bool = False) -> None:
     """Raise `InvalidImportFile` if there are more than `ROWS_MAX` rows, or if they come from a truncated table."""
     if is_truncated or len(rows) > ROWS_MAX:
         raise InvalidImportFile(Diagnostic("too_long", (str(ROWS_MAX),)))

@@ -17,8 +17,8 @@ from zipfile import ZipFile, is_zipfile
 import msgpack
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.number_formats import NumberFormat, format_as_displayed, format_general
-from nodes.imports.files.sheet_xml import SheetDetails, read_details
+from nodes.imports.files.number_formats import NumberFormat, format_as_displayed, format_plain_number
+from nodes.imports.files.sheet_xml import SheetDetails, read_sheet_details
 from nodes.imports.files.xlsx_truncation import truncate_sheets
 
 MEMORY_BYTES_MAX: Final = 512 << 20
@@ -90,7 +90,7 @@ def _load_sheets(data: bytes) -> list[Sheet]:
 
     file = BytesIO(data)
     workbook = CalamineWorkbook.from_filelike(file)
-    details = read_details(ZipFile(file)) if is_zipfile(file) else {}
+    details = read_sheet_details(ZipFile(file)) if is_zipfile(file) else {}
     return [
         Sheet(
             sheet.name, _nonempty_rows(workbook.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails()))
@@ -133,7 +133,7 @@ def _convert_cell(value: object, number_format: NumberFormat | str | None) -> st
     if isinstance(value, bool):
         return "1" if value else "0"
     if isinstance(value, int | float):
-        text, displayed_text = format_general(value), format_as_displayed(value, number_format)
+        text, displayed_text = format_plain_number(value), format_as_displayed(value, number_format)
         return text if text == displayed_text and "." not in text else [text, NUMBER, displayed_text]
     if isinstance(value, date):
         if str(value).removesuffix(" 00:00:00") not in _DAY_ONE:

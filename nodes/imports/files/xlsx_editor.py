@@ -81,10 +81,10 @@ def _edit_sheet(xml: str, cells: SheetCells) -> str:
 
     first, last = min(cells), max(column for row in cells.values() for column in row)
     xml = _DIMENSION.sub(lambda old: old[1] + _column_letters(max(last, column_index(old[2]))), xml, count=1)
-    return _ROW.sub(edit, _with_widths(_with_wider_filter(xml, cells), cells))
+    return _ROW.sub(edit, _fit_column_widths(_widen_filter_range(xml, cells), cells))
 
 
-def _with_wider_filter(xml: str, cells: SheetCells) -> str:
+def _widen_filter_range(xml: str, cells: SheetCells) -> str:
     """Extend a filter or table that ends just before the new titles. Sorting it would otherwise leave them behind."""
     header = min(cells)
 
@@ -108,7 +108,7 @@ def _table_files(archive: ZipFile, sheet: str) -> Iterator[str]:
 
 def _edit_table(xml: str, cells: SheetCells) -> str:
     """Add the new titles to a table's definition, which must list one column for each column of its range."""
-    wider = _with_wider_filter(xml, cells)
+    wider = _widen_filter_range(xml, cells)
     old, new, columns = _FILTER_RANGE.search(xml), _FILTER_RANGE.search(wider), _TABLE_COLUMNS.search(wider)
     if old is None or new is None or columns is None or wider == xml:
         return xml
@@ -142,7 +142,7 @@ def _edit_row(content: str, prefix: str, number: int, texts: Mapping[int, str], 
     return "".join(elements[column] for column in sorted(elements)) + content[end:]
 
 
-def _with_widths(xml: str, cells: SheetCells) -> str:
+def _fit_column_widths(xml: str, cells: SheetCells) -> str:
     """Fit the edited columns to their text, unless the sheet already defines their widths."""
     data = _SHEET_DATA.search(xml)
     if data is None:

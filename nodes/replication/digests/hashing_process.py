@@ -41,7 +41,8 @@ class DigestFailed(Exception):
 class DigestProcess:
     """A child process that hashes `state` as it is when this object is created. Raises OSError if the fork fails.
 
-    With `on_confirmed`, the child then waits for `confirm`, and calls that function with the bytes that it hashed.
+    With `on_confirmed`, the child then waits for `mark_digest_confirmed`, and calls that function with the bytes that
+    it hashed.
     """
 
     def __init__(self, state: Projection, on_confirmed: Callable[[bytes], None] | None = None) -> None:
@@ -64,7 +65,7 @@ class DigestProcess:
             raise DigestFailed(self.failure())
         return None
 
-    def confirm(self) -> None:
+    def mark_digest_confirmed(self) -> None:
         """Tell the child that its state is committed and that a peer has computed the same digest."""
         self._shared_memory[_IS_CONFIRMED] = 1
 

@@ -67,7 +67,7 @@ class DigestManager:
         self._killed_process: DigestProcess | None = None
         self._uncommitted_digest: StateDigest | None = None
         self._latest_digest: StateDigest | None = None
-        self._resend_us = 0
+        self._next_resend_us = 0
         self._logged_failure: str | None = None
         self._logged_differing_peers: list[str] = []
         self._logged_outliers: list[str] = []
@@ -83,11 +83,11 @@ class DigestManager:
         if digest is not None and digest.seq <= self._node.commit_seq:
             self._uncommitted_digest = None
             if self._node.chain.hash_at(digest.seq) == digest.hash:  # otherwise a new primary replaced the batch
-                self._latest_digest, self._resend_us = digest, now.boot_us
+                self._latest_digest, self._next_resend_us = digest, now.boot_us
                 self._compare(digest)
-        if self._latest_digest is None or now.boot_us < self._resend_us:
+        if self._latest_digest is None or now.boot_us < self._next_resend_us:
             return []
-        self._resend_us = now.boot_us + RESEND_US
+        self._next_resend_us = now.boot_us + RESEND_US
         return [SendMessage(peer, self._latest_digest) for peer in self._peers]
 
     def on_message(self, digest: StateDigest) -> None:
@@ -158,7 +158,7 @@ class DigestManager:
             return
         for comparison in self.comparer.latest.values():
             if comparison.is_equal and (comparison.own.seq, comparison.own.hash) == (job.seq, job.hash):
-                job.process.confirm()
+                job.process.mark_digest_confirmed()
 
     # -- reporting
 

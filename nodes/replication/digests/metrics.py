@@ -16,11 +16,11 @@ class DigestMetrics(Collector):
 
     def __init__(self, node: str, digests: DigestManager) -> None:
         self._node = node
-        self._digests = digests
+        self._digest_manager = digests
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current values."""
-        comparer, status = self._digests.comparer, self._digests.status
+        comparer, status = self._digest_manager.comparer, self._digest_manager.status
         yield CounterMetricFamily(
             "rsm_state_mismatch",
             "State digest comparisons in which a peer's digest differed; always 0 in a healthy cluster.",

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from es.errors import RemoteProtocolError
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 from es.limits import CHECKPOINT_BYTES_MAX
 from es.log.signed_checkpoint import SignedCheckpoint, decode, encode
 
@@ -59,7 +59,7 @@ def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
     Return None if the file does not exist. Raises OSError.
     """
     try:
-        with open(path, "rb", opener=open_file) as file:
+        with open(path, "rb", opener=open_with_spare_descriptor) as file:
             content = file.read(bytes_max)
     except FileNotFoundError:
         return None
@@ -81,7 +81,7 @@ def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
 def create(path: Path) -> None:
     """Create an empty file durably, so that its later absence shows that it was deleted. Raises OSError."""
     append(path, b"", durable=True)
-    directory = open_file(path.parent, os.O_RDONLY | os.O_DIRECTORY)
+    directory = open_with_spare_descriptor(path.parent, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(directory)
     finally:
@@ -90,7 +90,7 @@ def create(path: Path) -> None:
 
 def append(path: Path, records: bytes, *, durable: bool) -> None:
     """Append records to a file, creating it if necessary. Raises OSError, in which case nothing is appended."""
-    fd = open_file(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    fd = open_with_spare_descriptor(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         length = os.fstat(fd).st_size
         try:
@@ -108,7 +108,7 @@ def replace(path: Path, checkpoints: Iterable[SignedCheckpoint], *, durable: boo
     """Replace a file atomically, even if the process is killed meanwhile. Raises OSError."""
     path.parent.mkdir(mode=0o700, exist_ok=True)
     partial = path.with_name(f".{path.name}.new")  # node names never start with a dot
-    fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
+    fd = open_with_spare_descriptor(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     try:
         _write(fd, b"".join(map(encode_record, checkpoints)))
         if durable:

@@ -63,8 +63,8 @@ class CheckpointIssuer:
         self._keys = keys
         other_servers = [server.name for server in config.servers if server.name != own_server.name]
         self._peers = (*other_servers, WITNESS)
-        self._resend_us = 0
-        self._is_contradicted = False
+        self._next_resend_us = 0
+        self._has_checkpoint_conflict = False
         last_permanent, self._newest_checkpoint = self._load_own_checkpoints()
         self._schedule = CheckpointSchedule(_log_head_of(self._newest_checkpoint), _log_head_of(last_permanent))
         if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
@@ -91,8 +91,8 @@ class CheckpointIssuer:
     def on_turn(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign a checkpoint if one is due, and return the messages to send, including periodic repeats."""
         messages = self._sign_if_due(now.boot_us, durable_seq)
-        if now.boot_us >= self._resend_us:
-            self._resend_us = now.boot_us + SAY_US
+        if now.boot_us >= self._next_resend_us:
+            self._next_resend_us = now.boot_us + SAY_US
             if self._keys.refresh():
                 self._schedule.mark_all_unsigned(now.boot_us)
             messages = messages or self._messages_to_peers()
@@ -133,7 +133,7 @@ class CheckpointIssuer:
         seed = self._keys.seed
         if (
             seed is None
-            or self._is_contradicted
+            or self._has_checkpoint_conflict
             or (due_checkpoint := self._schedule.take_due_checkpoint(durable_seq, now_us, last=last)) is None
         ):
             return []
@@ -156,7 +156,7 @@ class CheckpointIssuer:
         if not is_signed_by(signed_checkpoint, self._keys.public_keys_of(self._name)):
             self.keeper.ignored[UNSIGNED] += 1
             return
-        self._is_contradicted = True
+        self._has_checkpoint_conflict = True
         raise LogContradicted(self._contradiction_message(problem, "kept by another node"))
 
     def _contradiction_message(self, problem: str, location: str) -> str:

@@ -69,7 +69,7 @@ class PeerCheckpointStore:
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
         self._stored_checkpoints = {name: self._load(newest_checkpoints_path(data, name), name) for name in names}
         self._verification_cache: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
-        self._check_count = 0
+        self._signature_check_count = 0
         self._check_window_start_us = 0
 
     def checkpoints_of(self, node: str) -> tuple[SignedCheckpoint, ...]:
@@ -82,9 +82,9 @@ class PeerCheckpointStore:
         Return None, and count the reason, if it is malformed, belongs to another cluster or exceeds the rate limit.
         """
         if now_us - self._check_window_start_us >= CHECKS_US:
-            self._check_count, self._check_window_start_us = 0, now_us
-        self._check_count += 1
-        if self._check_count > CHECKS_MAX:
+            self._signature_check_count, self._check_window_start_us = 0, now_us
+        self._signature_check_count += 1
+        if self._signature_check_count > CHECKS_MAX:
             self.ignored[FLOOD] += 1
             return None
         try:

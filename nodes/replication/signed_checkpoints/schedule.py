@@ -32,10 +32,10 @@ class CheckpointSchedule:
 
     def __init__(self, signed: LogHead = EMPTY, last_permanent: LogHead = EMPTY) -> None:
         self._signed_head = signed
-        self._last_permanent = last_permanent
+        self._last_permanent_head = last_permanent
         self._committed_head = signed
         self._unsigned_since_us = 0
-        self._signed_us = -INTERVAL_US
+        self._last_signed_us = -INTERVAL_US
 
     def on_commit(self, head: LogHead, now_us: int) -> None:
         """Record that the log has committed up to `head`, the end of a batch."""
@@ -47,7 +47,7 @@ class CheckpointSchedule:
 
     def mark_all_unsigned(self, now_us: int) -> None:
         """Treat the whole log as unsigned, because the signing key has changed."""
-        self._signed_head = self._last_permanent = EMPTY
+        self._signed_head = self._last_permanent_head = EMPTY
         self._unsigned_since_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
@@ -59,7 +59,7 @@ class CheckpointSchedule:
         if self._committed_head == self._signed_head or self._committed_head.seq > durable_seq:
             return None
         at_us = self._unsigned_since_us if self._is_permanent() else self._unsigned_since_us + DELAY_US
-        return max(at_us, self._signed_us + INTERVAL_US)
+        return max(at_us, self._last_signed_us + INTERVAL_US)
 
     def take_due_checkpoint(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
         """Return the log head to sign now, if any, and mark it as signed.
@@ -70,13 +70,13 @@ class CheckpointSchedule:
         if due_us is None or (now_us < due_us and not last):
             return None
         due_checkpoint = DueCheckpoint(self._committed_head, self._is_permanent())
-        self._signed_head, self._signed_us = self._committed_head, now_us
+        self._signed_head, self._last_signed_us = self._committed_head, now_us
         if due_checkpoint.lasting:
-            self._last_permanent = self._committed_head
+            self._last_permanent_head = self._committed_head
         return due_checkpoint
 
     def _is_permanent(self) -> bool:
-        newest, last_permanent = self._committed_head, self._last_permanent
+        newest, last_permanent = self._committed_head, self._last_permanent_head
         return (
             newest.epoch > last_permanent.epoch or newest.seq // SPACING_EVENTS > last_permanent.seq // SPACING_EVENTS
         )

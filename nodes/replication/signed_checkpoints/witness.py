@@ -37,7 +37,7 @@ class WitnessCheckpoints:
             self._writer.replace_newest,
             lambda checkpoint: checkpoint.epoch <= epoch(),
         )
-        self._routes: dict[str, bytes] = {}
+        self._routing_ids_by_server: dict[str, bytes] = {}
         self._keys_refreshed_us = 0
 
     def on_message(self, route: bytes, message: Message, now: ClockReading) -> list[Checkpointed]:
@@ -52,9 +52,9 @@ class WitnessCheckpoints:
         if not isinstance(message, Heartbeat) or message.cluster_id != self._cluster_id:
             return []
         node = message.member.node
-        if node not in self._server_names or self._routes.get(node) == route:
+        if node not in self._server_names or self._routing_ids_by_server.get(node) == route:
             return []
-        self._routes[node] = route
+        self._routing_ids_by_server[node] = route
         return _checkpoint_messages(self.keeper.checkpoints_of(node))
 
     def close(self) -> None:

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 from es.log.base import EventLog
 from es.log.snapshot import (
     Projection,
@@ -17,7 +17,7 @@ from es.log.snapshot import (
     decode,
     encode,
     restore,
-    restore_and_compare,
+    restore_and_check_round_trip,
 )
 
 DIRECTORY: Final = "snapshots"
@@ -59,7 +59,7 @@ class SnapshotFiles(NamedTuple):
             restore(projection, snapshot)
             return
         try:
-            restore_and_compare(projection, snapshot)
+            restore_and_check_round_trip(projection, snapshot)
         except SnapshotUnusable as error:
             raise RestoreFailed(str(error)) from None
 
@@ -77,7 +77,7 @@ class SnapshotFiles(NamedTuple):
         path.parent.mkdir(mode=0o700, exist_ok=True)
         partial = path.with_suffix(".new")
         unwritten = memoryview(encoded)
-        fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
+        fd = open_with_spare_descriptor(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         try:
             while unwritten:
                 unwritten = unwritten[os.write(fd, unwritten[:PIECE_BYTES]) :]

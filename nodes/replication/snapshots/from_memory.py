@@ -72,7 +72,7 @@ def update_read_model(files: SnapshotFiles, model: Projection, batches: Iterable
     return Snapshot(state.seq, state.hash, encode_state(model))
 
 
-def write_from_memory(
+def write_snapshots_from_memory(
     files: SnapshotFiles,
     projections: Sequence[Projection],
     state: Snapshot,

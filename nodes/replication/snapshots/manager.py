@@ -35,7 +35,7 @@ from nodes.replication import datadir
 from nodes.replication.application import Application
 from nodes.replication.digests.hashing_process import DigestProcess
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.from_memory import BatchBuffer, write_from_memory
+from nodes.replication.snapshots.from_memory import BatchBuffer, write_snapshots_from_memory
 from nodes.replication.snapshots.writer_process import SnapshotJob
 
 DIGEST_WITHIN_S: Final = 1.5 * SNAPSHOT_INTERVAL_US / 1e6
@@ -54,16 +54,16 @@ class SnapshotManager:
         self, config: ClusterConfig, server: ServerConfig, application: Application, keys: SigningKeys
     ) -> None:
         self._config = config
-        self._server = server
+        self._server_config = server
         self._application = application
         self._keys = keys
         self._signing_seed = keys.seed
         self._snapshot_seq = 0
         """The sequence number of the newest snapshots."""
         self._log_damage: LogDamaged | None = None
-        self._process: subprocess.Popen[bytes] | None = None
+        self._writer_process: subprocess.Popen[bytes] | None = None
         self._forked_writer: DigestProcess | None = None
-        self._buffer = BatchBuffer()
+        self._batch_buffer = BatchBuffer()
         self._log_fallback_at_s: float | None = None
         """When to give up writing the due snapshots from memory, in monotonic seconds."""
 
@@ -76,7 +76,7 @@ class SnapshotManager:
         """
         try:
             snapshot = self._files().read(self._empty_fold())
-            log = datadir.open_log(self._config, self._server, from_seq=snapshot.seq + 1)
+            log = datadir.open_log(self._config, self._server_config, from_seq=snapshot.seq + 1)
             if snapshot.belongs_to(log):
                 self._snapshot_seq = snapshot.seq
                 Thread(target=self._verify_whole_log, name="log-verifier", daemon=True).start()
@@ -85,7 +85,7 @@ class SnapshotManager:
             reason = "the snapshot belongs to another log"
         except SnapshotUnusable as unusable:
             reason = str(unusable)
-        log = datadir.open_log(self._config, self._server)
+        log = datadir.open_log(self._config, self._server_config)
         if log.head().seq:
             logger().info("the server starts without its snapshot and reads the whole log", why=reason)
         return log
@@ -105,27 +105,27 @@ class SnapshotManager:
         return Fold([self._application.machine])
 
     def _files(self) -> SnapshotFiles:
-        return SnapshotFiles(self._server.data, self._keys.public_keys_of(self._server.name))
+        return SnapshotFiles(self._server_config.data, self._keys.public_keys_of(self._server_config.name))
 
     def _verify_whole_log(self) -> None:
         try:
-            verify_in_child(self._server.data, is_beside=True)
+            verify_in_child(self._server_config.data, is_beside=True)
         except LogDamaged as damage:
-            self._log_damage = datadir.with_rebuild_advice(damage, self._server)
+            self._log_damage = datadir.with_rebuild_advice(damage, self._server_config)
         except (LogError, OSError) as error:
             logger().warning("could not verify the events before the snapshot", why=str(error))
 
     # -- new snapshots
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
-        self._buffer.extend(batches)
+        self._batch_buffer.extend(batches)
 
     def fork_digest_process(self, state: Fold, batch_hash: bytes, unreleased: Sequence[Batch]) -> DigestProcess:
         """Start hashing the state. If snapshots are due, the same child writes them once its digest is confirmed.
 
         `unreleased` are the latest batches, some of which `on_committed` may not have received. Raises OSError.
         """
-        is_idle = self._process is None and self._forked_writer is None
+        is_idle = self._writer_process is None and self._forked_writer is None
         if not (is_idle and is_snapshot_due(state.seq, self._snapshot_seq) and self._can_write_from_memory()):
             return DigestProcess(state)
         self._forked_writer = DigestProcess(
@@ -142,32 +142,36 @@ class SnapshotManager:
         if self._log_damage is not None:
             raise self._log_damage
         if self._forked_writer is not None:
-            self._reap_fork(self._forked_writer)
-        elif self._process is not None:
-            self._reap_process(self._process)
+            self._reap_forked_writer(self._forked_writer)
+        elif self._writer_process is not None:
+            self._reap_writer_process(self._writer_process)
         elif self._keys.seed != self._signing_seed or (
             is_snapshot_due(commit_seq, self._snapshot_seq) and not self._awaits_digest()
         ):
             self._advance_to(commit_seq)
             self._signing_seed = self._keys.seed
-            self._process = self._start_process()
+            self._writer_process = self._start_writer_process()
 
     def close(self) -> None:
         """Kill the process that writes snapshots. Those that it has not yet replaced stay unchanged."""
         if self._forked_writer is not None:
             self._forked_writer.close()
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
+        if self._writer_process is not None:
+            self._writer_process.kill()
+            self._writer_process.wait()
 
     def _advance_to(self, seq: int) -> None:
         self._snapshot_seq, self._log_fallback_at_s = seq, None
-        self._buffer.discard_through(seq)
+        self._batch_buffer.discard_through(seq)
 
     def _can_write_from_memory(self) -> bool:
         # Memory may be corrupted, so a peer must be able to confirm the digest.
         has_peers = len(self._config.servers) > 1
-        return has_peers and self._keys.seed == self._signing_seed and self._buffer.continues_from(self._snapshot_seq)
+        return (
+            has_peers
+            and self._keys.seed == self._signing_seed
+            and self._batch_buffer.continues_from(self._snapshot_seq)
+        )
 
     def _awaits_digest(self) -> bool:
         if self._log_fallback_at_s is None:
@@ -180,13 +184,13 @@ class SnapshotManager:
         files, projections = self._files(), self._application.projections()
 
         def write(encoded_state: bytes) -> None:
-            throttle_while_written(self._server.data / DATA_FILE)
+            throttle_while_written(self._server_config.data / DATA_FILE)
             state = Snapshot(seq, batch_hash, encoded_state)
-            write_from_memory(files, projections, state, self._buffer, unreleased, self._signing_seed)
+            write_snapshots_from_memory(files, projections, state, self._batch_buffer, unreleased, self._signing_seed)
 
         return write
 
-    def _reap_fork(self, fork: DigestProcess) -> None:
+    def _reap_forked_writer(self, fork: DigestProcess) -> None:
         status = fork.exit_status()
         if status is None:
             return
@@ -197,7 +201,7 @@ class SnapshotManager:
             logger().info(FROM_THE_LOG, why=fork.failure())
             self._log_fallback_at_s = time.monotonic()
 
-    def _start_process(self) -> subprocess.Popen[bytes]:
+    def _start_writer_process(self) -> subprocess.Popen[bytes]:
         job = SnapshotJob(self._files(), self._application.projections(), self._signing_seed, os.getpid())
         command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
         with memory_file() as file:
@@ -205,10 +209,10 @@ class SnapshotManager:
             file.seek(0)
             return call_with_spare_descriptors(lambda: subprocess.Popen(command, stdin=file))
 
-    def _reap_process(self, process: subprocess.Popen[bytes]) -> None:
+    def _reap_writer_process(self, process: subprocess.Popen[bytes]) -> None:
         status = process.poll()
         if status is None:
             return
-        self._process = None
+        self._writer_process = None
         if status:
             logger().warning("no snapshot was written", status=status)

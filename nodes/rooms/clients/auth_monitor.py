@@ -54,7 +54,7 @@ class AuthMonitor:
     """
 
     def __init__(self, events: Socket) -> None:
-        self._events = events
+        self._monitor_socket = events
         self._duplicated_fd: int | None = None
         self._monitor_stopped = False
         self._refusal_count = 0
@@ -71,7 +71,7 @@ class AuthMonitor:
 
     def read_connection_events(self) -> None:
         """Process pending monitor events."""
-        for frames in drain(self._events):
+        for frames in drain(self._monitor_socket):
             event, value = decode_monitor_event(frames)
             if event == zmq.EVENT_CONNECTED:
                 self.was_there = True
@@ -95,10 +95,10 @@ class AuthMonitor:
         The key may have been accepted at the last moment, and libzmq blocks forever on an event that is never read.
         """
         while not self._monitor_stopped:
-            self._events.poll()
+            self._monitor_socket.poll()
             self.read_connection_events()
         self._close_fd()
-        self._events.close()
+        self._monitor_socket.close()
 
     def _duplicate_fd(self, fd: int) -> None:
         self._close_fd()

@@ -188,7 +188,9 @@ class _ProgramCall:
                 return
         faculty, runner = self._faculty, self._runner
         security = runner.security_of(faculty.id)
-        self._socket = sockets.relaxed_req(runner.context, faculty.endpoint, principals.faculty(faculty.id), security)
+        self._socket = sockets.connect_resendable_req(
+            runner.context, faculty.endpoint, principals.faculty(faculty.id), security
+        )
         self._runner.loop.register(self._socket, self._on_ready)
         self._socket.send(self._retry_state.payload, zmq.NOBLOCK)
 

@@ -85,37 +85,39 @@ def probe_with_unknown_key(
         (
             authorization.REQUESTS,
             server.http,
-            lambda security: sockets.request_dealer(context, server.requests, server_principal, security),
+            lambda security: sockets.connect_request_dealer(context, server.requests, server_principal, security),
             [b"", wire.encode(_SOL, Encoding.MSGPACK)],
         ),
         (
             authorization.REPAIR,
             server.http,
-            lambda security: sockets.repair_dealer(context, server.repair, server_principal, security),
+            lambda security: sockets.connect_repair_dealer(context, server.repair, server_principal, security),
             [_ARBITRARY_PAYLOAD],
         ),
         (
             authorization.WITNESS,
             config.witness.http,
-            lambda security: sockets.witness_dealer(context, config.witness.endpoint, security),
+            lambda security: sockets.connect_witness_dealer(context, config.witness.endpoint, security),
             [_ARBITRARY_PAYLOAD],
         ),
         (
             authorization.HEARTBEATS,
             server.http,
-            lambda security: sockets.heartbeat_sub(context, server.heartbeats, NODE_TOPIC, server_principal, security),
+            lambda security: sockets.subscribe_to_heartbeats(
+                context, server.heartbeats, NODE_TOPIC, server_principal, security
+            ),
             [],
         ),
         (
             authorization.BATCHES,
             server.http,
-            lambda security: sockets.batch_sub(context, server.batches, server_principal, security),
+            lambda security: sockets.subscribe_to_batches(context, server.batches, server_principal, security),
             [],
         ),
         (
             authorization.BEACONS,
             server.http,
-            lambda security: sockets.beacon_sub(context, server.beacons, server_principal, security),
+            lambda security: sockets.subscribe_to_beacons(context, server.beacons, server_principal, security),
             [],
         ),
     ]

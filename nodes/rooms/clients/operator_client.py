@@ -134,15 +134,15 @@ def _send_with_retries(
     started_us = read_clock().boot_us
     while True:
         until_us = min(read_clock().boot_us + ROUND_US, started_us + within_us)
-        answer = _send_round(servers, until_us)
+        answer = _send_to_all_servers(servers, until_us)
         elapsed_us = read_clock().boot_us - started_us
         if answer is not None:
             return (
                 ProposalReply(answer, elapsed_us) if isinstance(answer, Proposal) else ServerReply(answer, elapsed_us)
             )
         is_final_round = elapsed_us + int(PAUSE_S * 1_000_000) + ROUND_US > within_us
-        is_final_round |= _final_refusal(servers) is not None
-        if _old_server_refusal(servers) is not None:
+        is_final_round |= _find_permanent_refusal(servers) is not None
+        if _find_old_server_refusal(servers) is not None:
             is_final_round |= not any(server.may_have_executed for server in servers)
         if is_final_round or all(server.should_give_up(elapsed_us) for server in servers):
             return _failure_reply(servers, request, elapsed_us)
@@ -150,7 +150,7 @@ def _send_with_retries(
             time.sleep(PAUSE_S)
 
 
-def _send_round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
+def _send_to_all_servers(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
     """Send to all servers and return the first answer other than UNAVAILABLE, or None on timeout.
 
     `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for. A server that
@@ -180,13 +180,13 @@ def _send_round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAn
     return None
 
 
-def _final_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
+def _find_permanent_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
     """Return a server's refusal that retrying would not change, if there is one."""
     answers = (server.answer for server in servers if isinstance(server.answer, Res))
     return next((answer for answer in answers if answer.code in NOT_RETRIED), None)
 
 
-def _old_server_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
+def _find_old_server_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
     """Return the refusal of a server that is too old for the request, if there is one."""
     return next((server.answer for server in servers if server.is_too_old and isinstance(server.answer, Res)), None)
 
@@ -197,7 +197,7 @@ def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elaps
         server.disconnect()  # closing reveals whether the request may have been delivered
     if any(server.is_in_doubt for server in servers):
         return NoReply(elapsed_us)
-    if (refusal := _final_refusal(servers) or _old_server_refusal(servers)) is not None:
+    if (refusal := _find_permanent_refusal(servers) or _find_old_server_refusal(servers)) is not None:
         return ServerReply(refusal, elapsed_us)
     answers = [server.answer for server in servers if isinstance(server.answer, Res)]
     if rejecting_servers := [server.label for server in servers if server.is_refused]:
@@ -253,7 +253,9 @@ class _ServerConnection:
         if self._is_open and not self.monitor.was_let_in and not self._is_answered:
             return
         self.disconnect()
-        self.socket, self.events = sockets.monitored_req(self._context, self._endpoint, self._principal, self._security)
+        self.socket, self.events = sockets.connect_monitored_req(
+            self._context, self._endpoint, self._principal, self._security
+        )
         self.monitor, self._is_open, self._is_answered = AuthMonitor(self.events), True, False
         self.socket.send(self._payload, zmq.NOBLOCK)
 

@@ -144,7 +144,9 @@ class _OrderedPipeline:
 
     def _connect(self, faculty: FacultyConfig) -> FacultyConnection:
         peer, security = principals.faculty(faculty.id), self._security_of(faculty.id)
-        connection = FacultyConnection(sockets.pipelined_dealer(self._context, faculty.endpoint, peer, security))
+        connection = FacultyConnection(
+            sockets.connect_pipelined_dealer(self._context, faculty.endpoint, peer, security)
+        )
         self._connections[faculty.id] = connection
         self.loop.register(connection.socket, partial(self._on_ready, faculty.id, connection))
         return connection

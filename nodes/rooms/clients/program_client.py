@@ -117,18 +117,18 @@ class RequestRetryState:
         self._timeout = limit
         self._timeout_us = limit.us
         self._started_us = now_us
-        self._attempts = 0
+        self._attempt_count = 0
 
     def next_attempt(self) -> int | None:
         """Start an attempt and return its deadline (in µs since boot), or None if no attempts are left."""
-        if self._attempts == ATTEMPTS_MAX:
+        if self._attempt_count == ATTEMPTS_MAX:
             return None
-        self._attempts += 1
+        self._attempt_count += 1
         first_attempt_us = self._timeout_us // 2
         return (
             self._started_us
             + first_attempt_us
-            + (self._timeout_us - first_attempt_us) * (self._attempts - 1) // (ATTEMPTS_MAX - 1)
+            + (self._timeout_us - first_attempt_us) * (self._attempt_count - 1) // (ATTEMPTS_MAX - 1)
         )
 
     def on_payload(self, payload: bytes, now_us: int) -> ProgramReply | None:
@@ -138,7 +138,7 @@ class RequestRetryState:
                 elapsed_us = now_us - self._started_us
                 self._timeout.observe(elapsed_us)
                 response = too_old_refusal(self._request, message) or self._mark_unknown_after_retry(message)
-                return ProgramReply(response, elapsed_us, self._attempts)
+                return ProgramReply(response, elapsed_us, self._attempt_count)
         return None
 
     def _mark_unknown_after_retry(self, response: Res) -> Res:
@@ -147,7 +147,7 @@ class RequestRetryState:
         UNAVAILABLE covers only the attempt it answers. An earlier one may have been accepted before the faculty
         restarted, or may still arrive.
         """
-        if response.status != UNAVAILABLE or self._attempts == 1:
+        if response.status != UNAVAILABLE or self._attempt_count == 1:
             return response
         reason = "an earlier attempt got no reply and may have been processed; retry with the same transaction id"
         return Res(
@@ -157,19 +157,19 @@ class RequestRetryState:
     def key_rejected_result(self, sentence: str, now_us: int) -> ProgramReply:
         """Return the result for a rejected key, with `sentence` as the reason. The request was not sent."""
         response = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
-        return ProgramReply(response, now_us - self._started_us, self._attempts)
+        return ProgramReply(response, now_us - self._started_us, self._attempt_count)
 
     def not_reached_result(self, called: str, now_us: int) -> ProgramReply:
         """Return the result for a faculty that no attempt could connect to. The request was not sent."""
         self._timeout.record_timeout()
         return ProgramReply(
-            not_reached_result(self.transaction_id, [called]), now_us - self._started_us, self._attempts
+            not_reached_result(self.transaction_id, [called]), now_us - self._started_us, self._attempt_count
         )
 
     def give_up(self, now_us: int) -> NoAnswer:
         """Record a timeout and return the result for a request whose attempts all went unanswered."""
         self._timeout.record_timeout()
-        return NoAnswer(self.transaction_id, now_us - self._started_us, self._attempts)
+        return NoAnswer(self.transaction_id, now_us - self._started_us, self._attempt_count)
 
 
 def ask(

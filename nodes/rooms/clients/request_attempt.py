@@ -45,7 +45,7 @@ def send_once(
     Give up at `there_by_us` if nothing is listening by then. Also give up early if the faculty disconnects or rejects
     the key. Each attempt uses a new socket, because a REQ socket cannot resend an unanswered request.
     """
-    socket, events = sockets.monitored_req(context, endpoint, faculty, security)
+    socket, events = sockets.connect_monitored_req(context, endpoint, faculty, security)
     monitor, answer = AuthMonitor(events), None
     rejection_deadline_us = read_clock().boot_us + REFUSED_US
     poller = zmq.Poller()

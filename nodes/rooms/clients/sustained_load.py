@@ -22,7 +22,7 @@ from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.process.loop import Loop, drain, read_clock
-from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
+from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_heartbeat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.result_journal import ResultJournal
 from nodes.rooms.key_provisioning import ensure_keys
@@ -232,7 +232,7 @@ class _LoadProgram:
         self._first_result: Res | None = None
         self._security = security_of(load.config, principals.program(faculty.id))
         self._socket: Socket | None = None
-        self._retry_us = self._next_start_us = 0
+        self._next_retry_us = self._next_start_us = 0
         self.is_generating = True
 
     @property
@@ -242,10 +242,10 @@ class _LoadProgram:
     def on_turn(self, now: ClockReading) -> None:
         if self._request is None and self.is_generating and now.boot_us >= self._next_start_us:
             self._request = ProgramRequest(self._name, 1, 0, self._load.terms.next_name(), str(uuid4()))
-            self._started_us, self._retry_us = now.boot_us, 0
+            self._started_us, self._next_retry_us = now.boot_us, 0
             self._load.journal.begun += 1
             self._next_start_us = self._load.pacer.next_start_us(now)
-        if self._request is not None and now.boot_us >= self._retry_us:
+        if self._request is not None and now.boot_us >= self._next_retry_us:
             self._send(self._request, now)
 
     def close(self) -> None:
@@ -256,7 +256,7 @@ class _LoadProgram:
 
     def _send(self, request: ProgramRequest, now: ClockReading) -> None:
         """Send the request, on a new socket if the previous one is still waiting for a reply."""
-        self._retry_us = now.boot_us + PROGRAM_PATIENCE_US
+        self._next_retry_us = now.boot_us + PROGRAM_PATIENCE_US
         if self._socket is None or not self._socket.poll(0, zmq.POLLOUT):
             self.close()
             faculty = principals.faculty(self._faculty.id)
@@ -279,10 +279,10 @@ class _LoadProgram:
         if response.code in NOT_RETRIED:
             raise LoadRefused(response)
         if response.status in (UNAVAILABLE, UNKNOWN):
-            self._retry_us = now.boot_us + PAUSE_US
+            self._next_retry_us = now.boot_us + PAUSE_US
         elif self._first_result is None:
             self._load.journal.record_result(self._faculty.id, response, self._started_us)
-            self._first_result, self._retry_us = response, now.boot_us
+            self._first_result, self._next_retry_us = response, now.boot_us
             if self._load.rng.random() >= REPEAT_SHARE:
                 self._request = self._first_result = None
         else:
@@ -317,8 +317,10 @@ class _DirectClient:
         security = security_of(config, principals.faculty(faculty_id))
         for server in config.servers:
             peer = principals.server(server.name)
-            dealer = sockets.request_dealer(load.context, server.requests, peer, security)
-            heartbeat_socket = sockets.heartbeat_sub(load.context, server.heartbeats, NODE_TOPIC, peer, security)
+            dealer = sockets.connect_request_dealer(load.context, server.requests, peer, security)
+            heartbeat_socket = sockets.subscribe_to_heartbeats(
+                load.context, server.heartbeats, NODE_TOPIC, peer, security
+            )
             load.loop.register(dealer, partial(self._on_ready, dealer))
             load.loop.register(heartbeat_socket, partial(self._on_heartbeats, heartbeat_socket))
             self._dealers[server.name] = dealer
@@ -373,7 +375,7 @@ class _DirectClient:
 
     def _on_heartbeats(self, heartbeat_socket: Socket, now: ClockReading) -> None:
         for frames in drain(heartbeat_socket):
-            heartbeat = decode_node_beat(frames[0])
+            heartbeat = decode_node_heartbeat(frames[0])
             if heartbeat is None or not heartbeat.active or heartbeat.epoch <= self._epoch:
                 continue
             self._epoch = heartbeat.epoch

@@ -20,7 +20,7 @@ from nodes.keys import principals
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain, read_clock
 from nodes.replication.application_failures import FRONTEND, FailureReporter
-from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
+from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_heartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.faculty.core import BACKOFF_MAX, FacultyCore, FacultySettings
@@ -115,9 +115,9 @@ class FacultyShell:
         self.security = authenticator.security
         self._config = config
         self.servers = {server.name: server.requests for server in config.servers}
-        self._faculty = faculty
+        self._faculty_config = faculty
         self._messaging_pattern = pattern
-        self.core = FacultyCore(settings_of(config, faculty), _load_programs(faculty), _generate_id)
+        self.core = FacultyCore(build_faculty_settings(config, faculty), _load_programs(faculty), _generate_id)
         self.metrics = FacultyMetrics(self.core, faculty.id, pattern, SHELL_WHYS, faculty.name)
         self.failures = FailureReporter([FRONTEND])
         self._program_queues: ProgramQueues[PeerSession] = ProgramQueues(
@@ -149,25 +149,25 @@ class FacultyShell:
 
     def _listen(self) -> None:
         """Open the socket that programs connect to."""
-        router = sockets.request_router(self.context, self.endpoint, self.security, PROGRAMS)
+        router = sockets.bind_request_router(self.context, self.endpoint, self.security, PROGRAMS)
         self.endpoint = sockets.bound_endpoint(router)
         self._listener = Listener(
             PROGRAMS, router, self._authenticator, self.loop, self.context, self._on_program_messages
         )
-        self._listener_key = self._authenticator.key_fingerprint
+        self._listener_key_fingerprint = self._authenticator.key_fingerprint
         self._is_listening = True
 
     def _connect_servers(self) -> None:
         """Connect to every server's request and heartbeat endpoints."""
         self._heartbeat_sockets = {
-            server.name: sockets.heartbeat_sub(
+            server.name: sockets.subscribe_to_heartbeats(
                 self.context, server.heartbeats, NODE_TOPIC, principals.server(server.name), self.security
             )
             for server in self._config.servers
         }
         self._watch_heartbeats()
         self.dealers = {
-            name: sockets.request_dealer(self.context, endpoint, principals.server(name), self.security)
+            name: sockets.connect_request_dealer(self.context, endpoint, principals.server(name), self.security)
             for name, endpoint in self.servers.items()
         }
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
@@ -179,16 +179,16 @@ class FacultyShell:
         """Return the JSON object of /status."""
         return {
             "kind": "faculty",
-            "id": self._faculty.id,
-            "name": self._faculty.name,
+            "id": self._faculty_config.id,
+            "name": self._faculty_config.name,
             "pid": os.getpid(),
             "cluster_id": self._config.cluster_id,
             "key": self._authenticator.key_fingerprint,
             "configuration_digests": process_digests(self._config),
             "key_digests": self._authenticator.key_digests,
             "pattern": self._messaging_pattern,
-            "one_round_trip": self._faculty.uses_one_round_trip,
-            "endpoint": self._faculty.endpoint,
+            "one_round_trip": self._faculty_config.uses_one_round_trip,
+            "endpoint": self._faculty_config.endpoint,
             "follows": self.core.active_server,
             "unreached": self._unreachable_servers.unreached,
             "epoch": self.core.epoch,
@@ -238,7 +238,7 @@ class FacultyShell:
         self.metrics.ignored["called_again"] += self.calls.tick(now)
         if self._authenticator.tick(now):
             if (
-                self._authenticator.key_fingerprint != self._listener_key
+                self._authenticator.key_fingerprint != self._listener_key_fingerprint
             ):  # programs stay connected unless its own key changed
                 reopen(self.loop, self._stop_listening, self._listen)
             reopen(self.loop, self._disconnect_servers, self._connect_servers)
@@ -329,7 +329,7 @@ class FacultyShell:
 
     def _on_heartbeats(self, server: str, heartbeat_socket: Socket, now: ClockReading) -> None:
         for frames in drain(heartbeat_socket):
-            heartbeat = decode_node_beat(frames[0]) if len(frames) == 1 else None
+            heartbeat = decode_node_heartbeat(frames[0]) if len(frames) == 1 else None
             if heartbeat is None:
                 self.metrics.ignored["bad_beat"] += 1
             elif heartbeat.node != server:  # a server may only report about itself (A18)
@@ -359,7 +359,7 @@ class FacultyShell:
                 case RejectImpersonation(ReplyRoute() as route, reason):
                     self._listener.refuse(route.session, IDENTITY, reason)
                 case SavePrograms(programs):
-                    program_registry.save_changes(self._faculty.data, programs)
+                    program_registry.save_changes(self._faculty_config.data, programs)
 
     def _record_timing(self, latency: RecordLatency) -> None:
         leg, duration_us, transaction_id, program_id, ended_us, status, code = latency
@@ -371,7 +371,7 @@ class FacultyShell:
                 leg,
                 self._messaging_pattern,
                 status,
-                self._faculty.id,
+                self._faculty_config.id,
                 program_id,
                 transaction_id,
                 ended_us,
@@ -407,7 +407,7 @@ class FacultyShell:
             self.metrics.ignored["program_gone"] += 1
 
 
-def settings_of(config: ClusterConfig, faculty: FacultyConfig) -> FacultySettings:
+def build_faculty_settings(config: ClusterConfig, faculty: FacultyConfig) -> FacultySettings:
     """Extract one faculty's `FacultySettings` from the cluster configuration."""
     timing = config.timing
     # With request-reply, each retry costs a handshake. It must still come before the proposal or the request expires.

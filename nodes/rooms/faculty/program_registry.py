@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from es.durable_files import attach_path_to_errors, flush_directory
 from es.errors import EsError
-from es.file_descriptors import open_file
+from es.file_descriptors import open_with_spare_descriptor
 from nodes.config.cluster import Programs
 from nodes.config.text_encoding import decode_text
 from nodes.process.logs import logger
@@ -126,7 +126,7 @@ class ProgramRegistry:
         # An unterminated last line is an interrupted write. The request that caused it was never sent.
         for program_id, name in map(json.loads, appended_text.split("\n")[:-1]):
             ids[name] = program_id
-        if not _are_ids(ids) or type(next_id) is not int:
+        if not _are_valid_ids(ids) or type(next_id) is not int:
             raise ValueError("expected program names with distinct ids")
         return cls(ids, next_id)
 
@@ -167,7 +167,7 @@ def save(directory: Path, content: str) -> None:
     path, temporary_path = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
     with attach_path_to_errors(path):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with open(temporary_path, "w", encoding="utf-8", opener=open_file) as file:
+        with open(temporary_path, "w", encoding="utf-8", opener=open_with_spare_descriptor) as file:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())
@@ -184,13 +184,13 @@ def save_changes(directory: Path, programs: ProgramRegistry) -> None:
     if not (appends and path.exists()):
         save(directory, programs.to_json() if appends else content)
         return
-    with attach_path_to_errors(path), open(path, "a", encoding="utf-8", opener=open_file) as file:
+    with attach_path_to_errors(path), open(path, "a", encoding="utf-8", opener=open_with_spare_descriptor) as file:
         file.write(content)
         file.flush()
         os.fsync(file.fileno())
 
 
-def _are_ids(ids: Any) -> bool:
+def _are_valid_ids(ids: Any) -> bool:
     return (
         type(ids) is dict
         and all(type(number) is int and 0 <= number <= ID_MAX for number in ids.values())

@@ -118,7 +118,7 @@ class Broker:
             path = Path(f"/proc/self/fd/{self._directory_fd}/workers")
         path.unlink(missing_ok=True)
         self._endpoint = f"ipc://{path}"
-        self._router = sockets.worker_router(context, self._endpoint)
+        self._router = sockets.bind_worker_router(context, self._endpoint)
         path.chmod(0o600)  # regardless of umask: any process with write access could pose as a worker
         loop.register(self._router, self._on_ready)
         self.ignored: Counter[str] = Counter(dict.fromkeys(BROKER_WHYS, 0))
@@ -164,7 +164,7 @@ class Broker:
     def _queue_of(self, job: WorkerJob) -> JobQueue:
         return self._large_jobs if job.is_large else self._small_jobs
 
-    def _next_queue(self) -> JobQueue | None:
+    def _choose_next_queue(self) -> JobQueue | None:
         """Return the queue to serve next, if any. A pool of several workers keeps one free for small jobs."""
         if self._small_jobs.jobs:
             return self._small_jobs
@@ -179,7 +179,7 @@ class Broker:
 
     def dispatch(self, now_us: int) -> None:
         """Send queued jobs to idle workers, starting with the worker that has been idle longest."""
-        while self._idle_workers and (queue := self._next_queue()) is not None:
+        while self._idle_workers and (queue := self._choose_next_queue()) is not None:
             route, pid = self._idle_workers.popitem(last=False)
             job_ids = [queue.jobs.popleft()]
             if queue is self._small_jobs and not self._jobs[job_ids[0]].attempts:

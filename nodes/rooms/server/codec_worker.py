@@ -22,7 +22,7 @@ class Worker:
     """Run the decoding and encoding jobs received from the broker, in the worker's event loop."""
 
     def __init__(self, endpoint: str, loop: Loop, context: sockets.Context) -> None:
-        self._dealer = sockets.worker_dealer(context, endpoint)
+        self._dealer = sockets.connect_worker_dealer(context, endpoint)
         self._dealer.send(pack((READY, os.getpid())))
         loop.register(self._dealer, self._on_ready)
 
@@ -54,7 +54,7 @@ def main() -> None:
     """Run `python -m nodes.rooms.server.codec_worker ENDPOINT PARENT_PID` until SIGTERM or until the parent exits."""
     endpoint, parent = sys.argv[1], int(sys.argv[2])
     die_with_parent(parent)
-    logs.configure_at_first_line(node=f"worker:{os.getpid()}", process="worker")
+    logs.configure_on_first_log(node=f"worker:{os.getpid()}", process="worker")
     loop, context = Loop(), sockets.context()
     loop.stop_on_signals()
     worker = Worker(endpoint, loop, context)

@@ -16,7 +16,7 @@ from nodes.rooms.wire.fields import (
     MessageSchema,
     declare_message,
     integer_type,
-    is_nonempty,
+    is_nonempty_text,
     list_reader,
     read,
     write,
@@ -138,7 +138,7 @@ DISMISSALS: Final = FieldType(
 
 
 def _read_break(value: Any) -> tuple[str, str, str]:
-    if type(value) is not list or len(value) != 3 or not is_nonempty(value[2]):
+    if type(value) is not list or len(value) != 3 or not is_nonempty_text(value[2]):
         raise ValueError("must be a list of the first day, the last day and a name")
     return DATE.read(value[0]), DATE.read(value[1]), value[2]
 

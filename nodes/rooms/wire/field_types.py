@@ -68,7 +68,7 @@ def _read_rooms(value: Any) -> tuple[str, ...]:
     raise ValueError(f"must be a list of at most {ROOMS_MAX} room ids")
 
 
-def _are_rooms(value: Any) -> bool:
+def _is_valid_room_list(value: Any) -> bool:
     return type(value) is list and len(value) <= ROOMS_MAX and _are_texts(value)
 
 
@@ -222,7 +222,7 @@ _RESERVED_ROOMS: Final = declare_message(
 )
 
 
-def _read_reserved(value: Any) -> Mapping[str, set[OwningFaculty]]:
+def _read_reserved_rooms(value: Any) -> Mapping[str, set[OwningFaculty]]:
     """Parse the field `reservadas` (reserved rooms) into a map from room id to its faculties."""
     if type(value) is not list or len(value) > ROOMS_MAX or not all(type(entry) is dict for entry in value):
         raise FieldError("reservadas", f"must be a list of at most {ROOMS_MAX} maps")
@@ -245,10 +245,10 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
     if (
         type(joined_rooms) is not dict
         or not _are_texts(joined_rooms)
-        or not all(map(_are_rooms, joined_rooms.values()))
+        or not all(map(_is_valid_room_list, joined_rooms.values()))
     ):
         raise FieldError("unidas", "must be a map from room ids to lists of room ids")
-    faculties_by_room = _read_reserved(fields.get("reservadas", []))
+    faculties_by_room = _read_reserved_rooms(fields.get("reservadas", []))
     for number, line in enumerate(texts, start=1):
         room_id, *columns = line.split(_SEPARATOR)
         if len(columns) < 3:
@@ -282,13 +282,13 @@ def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
 ROOM_LIST: Final = FieldType(_read_room_list, _write_room_list)
 
 
-def _read_renamed(value: Any) -> tuple[tuple[str, str], ...]:
+def _read_renamed_rooms(value: Any) -> tuple[tuple[str, str], ...]:
     if type(value) is not dict or len(value) > ROOMS_MAX or not _are_texts((*value, *value.values())):
         raise ValueError("must be a map from room ids to room ids")
     return tuple(value.items())
 
 
-RENAMED_ROOMS: Final = FieldType(_read_renamed, dict)
+RENAMED_ROOMS: Final = FieldType(_read_renamed_rooms, dict)
 
 _CHANGE: Final = declare_message(
     Change,

@@ -121,7 +121,7 @@ def _write_named_texts(pairs: NamedTexts) -> dict[str, str | list[str]]:
     return fields
 
 
-def _read_further_name(value: Any) -> str:
+def _read_additional_name(value: Any) -> str:
     if type(value) is not str or not is_name(value):
         raise ValueError("must be printable and composed (Unicode NFC) text")
     return value
@@ -154,7 +154,7 @@ CHANGED_DETAILS: Final = _named_texts_type(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MA
 ORIGIN: Final = _named_texts_type(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
 SERIES: Final = _named_texts_type(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
 FURTHER_NAMES: Final = FieldType(
-    list_reader(_read_further_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
+    list_reader(_read_additional_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
 )
 
 # --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set

@@ -73,11 +73,11 @@ class GrantFiles:
         """Return the kind and hash of each grant."""
         return [(kind, name) for kind, folder in _FOLDERS.items() for name in self._list_file_names(folder)]
 
-    def has_ever_stored(self, kind: str) -> bool:
+    def has_ever_stored_kind(self, kind: str) -> bool:
         """Return whether a grant of this kind was ever stored on this machine."""
         return (self._root_directory / _FOLDERS[kind]).exists()
 
-    def mark_used(self, link: Grant) -> bool:
+    def try_mark_link_used(self, link: Grant) -> bool:
         """Record that a link was used. Return False if it already was."""
         folder = self._root_directory / _FOLDERS[LINK]
         try:
@@ -103,7 +103,7 @@ class GrantFiles:
         """Return the reason and author of each revocation by grant id."""
         return {
             grant_id: (fields["reason"], Attribution(unquote(fields["name"]), fields["via"]))
-            for grant_id, fields in self._read_all(_REVOKED)
+            for grant_id, fields in self._read_folder_records(_REVOKED)
         }
 
     def delete_revocation(self, grant_id: str) -> None:
@@ -117,7 +117,7 @@ class GrantFiles:
 
     def key_revocations(self) -> dict[str, Principal]:
         """Return the owner of each revoked key by fingerprint."""
-        return {key: principal(unquote(fields["owner"])) for key, fields in self._read_all(_REVOKED_KEYS)}
+        return {key: principal(unquote(fields["owner"])) for key, fields in self._read_folder_records(_REVOKED_KEYS)}
 
     def delete_key_revocation(self, fingerprint: str) -> None:
         self._delete_file(_REVOKED_KEYS, fingerprint)
@@ -148,7 +148,7 @@ class GrantFiles:
         except FileNotFoundError:
             return []
 
-    def _read_all(self, folder: str) -> Iterator[tuple[str, Mapping[str, str]]]:
+    def _read_folder_records(self, folder: str) -> Iterator[tuple[str, Mapping[str, str]]]:
         for name in self._list_file_names(folder):
             path = self._root_directory / folder / name
             with suppress(FileNotFoundError):  # forwarded in the meantime

@@ -46,9 +46,9 @@ class GrantStore:
     def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog) -> None:
         self.log, self.files = log, GrantFiles(directory)
         self._allow_list_directory = str(allowed_directory(config.keys)) if config.security == CURVE else None
-        self._unconfirmed_sessions: dict[str, str] = {}
+        self._pending_secrets_by_link_id: dict[str, str] = {}
         """Session secrets by link id, for a retry after the primary's reply was lost."""
-        self._unlogged_cookies: dict[str, str] = {}
+        self._unlogged_cookie_hashes: dict[str, str] = {}
         """The hashes of cookies from before the activation, by the hash of their link."""
 
     # -- reading
@@ -72,7 +72,7 @@ class GrantStore:
         grants = [self._find_current_grant(*name) for name in dict.fromkeys(names) if kind in (None, name[0])]
         return sorted(filter(None, grants), key=lambda grant: grant.created_us)
 
-    def grants_created_on(self, machine: str) -> list[Grant]:
+    def grants_created_on_machine(self, machine: str) -> list[Grant]:
         """Return the logged grants that were created on the machine of this server."""
         return [grant for grant in self.list_valid_grants() if grant.machine == machine]
 
@@ -137,16 +137,16 @@ class GrantStore:
 
         Raises NoPrimary: only the primary can rule out that another machine accepts the same link.
         """
-        if link.used_us is not None and link.id not in self._unconfirmed_sessions:
+        if link.used_us is not None and link.id not in self._pending_secrets_by_link_id:
             return None
         if not self.copy_to_log(link):
             raise NoPrimary
         # `pop` gives an unconfirmed secret to only one of several simultaneous attempts.
-        secret = self._unconfirmed_sessions.pop(link.id, None) or SESSION_PREFIX + secrets.token_urlsafe(24)
+        secret = self._pending_secrets_by_link_id.pop(link.id, None) or SESSION_PREFIX + secrets.token_urlsafe(24)
         try:
             is_first = self.log.redeem_link(link._replace(used_us=now_us(), session_hash=hash_secret(secret)))
         except NoPrimary:
-            self._unconfirmed_sessions[link.id] = secret
+            self._pending_secrets_by_link_id[link.id] = secret
             raise
         return secret if is_first else None
 
@@ -155,7 +155,7 @@ class GrantStore:
         activated.
         """
         if not link.session_hash:
-            self._unlogged_cookies[link.hash] = hash_secret(cookie)
+            self._unlogged_cookie_hashes[link.hash] = hash_secret(cookie)
 
     def revoke(self, grants: Sequence[Grant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
         """Revoke grants on this machine, and return False if other machines still accept them."""
@@ -220,10 +220,10 @@ class GrantStore:
         return True
 
     def _forward_cookies(self) -> None:
-        for link_hash, session_hash in list(self._unlogged_cookies.items()):
+        for link_hash, session_hash in list(self._unlogged_cookie_hashes.items()):
             if (link := self.find(LINK, link_hash)) is not None:
                 try:
                     self.log.redeem_link(link._replace(session_hash=session_hash))
                 except NoPrimary:
                     return
-            del self._unlogged_cookies[link_hash]
+            del self._unlogged_cookie_hashes[link_hash]

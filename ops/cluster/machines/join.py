@@ -55,7 +55,7 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
         config = load(config_path(contents / bundle.CLUSTER), {}, {}, root=directory, names=sample_faculty_names())
         machine = machine_of_directory(contents / bundle.CLUSTER, config)
         assert machine is not None, "every bundle names its machine"
-        _check_address(path, machine)
+        _check_address_is_local(path, machine)
 
         # The configuration may place data outside the cluster's directory.
         targets = [directory, config.keys, *(server.data for server in machine.servers)]
@@ -98,7 +98,7 @@ def _require_empty_directory(directory: Path) -> None:
         )
 
 
-def _check_address(path: Path, machine: Machine) -> None:
+def _check_address_is_local(path: Path, machine: Machine) -> None:
     if not is_local_host(machine.host):
         raise CommandExit(
             f"{path} is for machine {machine.name} at {machine.host}, which is not an address of this machine; "

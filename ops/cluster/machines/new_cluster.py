@@ -14,7 +14,7 @@ import click
 from nodes.config.cluster import SERVERS_MIN
 from nodes.config.file import render_toml
 from nodes.config.jetstream import JetStreamConfig
-from nodes.config.schema import ENGINE, checked_table
+from nodes.config.schema import ENGINE, validate_table
 from ops.cluster.machines.bundle import SUFFIX
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
 from ops.config.directory import config_path, prepare_cluster, write_file_atomically
@@ -36,7 +36,7 @@ def create_bundles(
         directory = Path(temporary)
         config = prepare_cluster(directory, overrides={}, **options)
         if nats_urls:
-            urls = checked_table({"urls": list(nats_urls)}, "engine.", ENGINE)["urls"]
+            urls = validate_table({"urls": list(nats_urls)}, "engine.", ENGINE)["urls"]
             credentials = None
             if nats_credentials is not None:
                 credentials = shutil.copyfile(nats_credentials, directory / "nats.creds")

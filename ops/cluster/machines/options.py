@@ -16,7 +16,7 @@ def _parse_hosts(_context: click.Context, _parameter: click.Parameter, values: S
     hosts: dict[str, str] = {}
     for value in values:
         match = _MACHINE.fullmatch(value.strip().lower())
-        if match is None or not _is_host(match[2]):
+        if match is None or not _is_valid_host(match[2]):
             raise click.BadParameter(f"expected a name and an IPv4 address or host name, as in a=10.0.0.11: {value!r}")
         name, host = match.groups()
         if name in hosts:
@@ -25,7 +25,7 @@ def _parse_hosts(_context: click.Context, _parameter: click.Parameter, values: S
     return hosts
 
 
-def _is_host(host: str) -> bool:
+def _is_valid_host(host: str) -> bool:
     if not host.replace(".", "").isdigit():
         return True
     try:

@@ -224,7 +224,7 @@ def inject_faults(
     )
 
 
-def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
+def longest_completion_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     """Return the longest interval after `from_us` in which no transaction completed."""
     end_times_us = [from_us, *sorted(span.ended_us for span in spans if span.ended_us > from_us)]
     return max((later - earlier for earlier, later in pairwise(end_times_us)), default=0)

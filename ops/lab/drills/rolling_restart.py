@@ -22,7 +22,7 @@ from ops.lab.drills.environments import DrillEnvironment, direct_link_environmen
 from ops.lab.drills.fault_trial import (
     ClientCounts,
     await_ready,
-    longest_gap_us,
+    longest_completion_gap_us,
     prepare_fault_context_under_load,
     run_load_generators,
 )
@@ -121,7 +121,9 @@ def _restart_under_load(
     served = poll_until(
         lambda: bool(transaction_timings_since(fault_context, role, load, ready_us)), SERVED_WITHIN_S, [load]
     )
-    pause_ms = longest_gap_us(transaction_timings_since(fault_context, role, load, began_us), began_us) / 1_000
+    pause_ms = (
+        longest_completion_gap_us(transaction_timings_since(fault_context, role, load, began_us), began_us) / 1_000
+    )
     errors = [f"exited with status {exit_code}"] * (exit_code != OK)
     errors += [f"no result within {SERVED_WITHIN_S:g} s of the restart"] * (not served)
     return RestartResult(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)

@@ -42,7 +42,7 @@ class TcpRelay:
         self._lock = threading.Lock()
         self._connections: set[socket.socket] = set()
         self._is_refusing_connections = False
-        self._mute_marker: bytes | None = None
+        self._drop_replies_marker: bytes | None = None
         self.muted = threading.Event()
         self._direction_open_events = {direction: threading.Event() for direction in Direction}
         for forwarding_event in self._direction_open_events.values():
@@ -52,7 +52,7 @@ class TcpRelay:
 
     def drop_replies_after(self, marker: bytes) -> None:
         """Drop all replies to all clients once a client has sent the bytes `marker`, which are still forwarded."""
-        self._mute_marker = marker
+        self._drop_replies_marker = marker
 
     def stall_traffic(self, *directions: Direction) -> None:
         """Stall traffic in the given directions and let it flow in the others.
@@ -75,7 +75,7 @@ class TcpRelay:
 
         Existing connections are closed, because they may have lost data.
         """
-        self._mute_marker = None
+        self._drop_replies_marker = None
         self.muted.clear()
         self._disconnect_all()
         self._is_refusing_connections = False
@@ -134,7 +134,11 @@ class TcpRelay:
     def _forward_bytes(self, direction: Direction, link: _RelayedConnection) -> None:
         source, target = (link.client, link.server) if direction is Direction.UP else (link.server, link.client)
         while chunk := source.recv(CHUNK_BYTES):
-            if direction is Direction.UP and self._mute_marker is not None and self._mute_marker in chunk:
+            if (
+                direction is Direction.UP
+                and self._drop_replies_marker is not None
+                and self._drop_replies_marker in chunk
+            ):
                 self.muted.set()
             self._direction_open_events[direction].wait()
             if direction is Direction.UP or not self.muted.is_set():
@@ -148,10 +152,10 @@ class _RelayedConnection:
         self.client = client
         self.server = server
         self._lock = threading.Lock()
-        self._finished_directions = 0
+        self._finished_direction_count = 0
 
     def finish_direction(self) -> bool:
         """Record that one direction has finished, and return True if it was the second."""
         with self._lock:
-            self._finished_directions += 1
-            return self._finished_directions == 2
+            self._finished_direction_count += 1
+            return self._finished_direction_count == 2

@@ -36,7 +36,7 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
     """A test environment with a relay on each link of this host. `tap` may modify the relayed bytes."""
 
     def __init__(self, directory: Path, config: ClusterConfig, stack: ExitStack, tap: LinkTap = _pass_through) -> None:
-        self._direct_config = config
+        self._config_without_relays = config
         self._transform_chunk = tap
         self._relays: dict[Link, list[TcpRelay]] = {}
         self._exit_stack = stack
@@ -51,7 +51,9 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
             self._config_paths[host].write_text(render_toml(host_config, directory), encoding="utf-8")
 
     def _config_for_server(self, name: str) -> ClusterConfig:
-        peer_endpoints = {server.name: ENDPOINTS for server in self._direct_config.servers if server.name != name}
+        peer_endpoints = {
+            server.name: ENDPOINTS for server in self._config_without_relays.servers if server.name != name
+        }
         config = self._config_with_relays(name, peer_endpoints)
         endpoint = self._start_relay((name, "w"), config.witness.endpoint)
         return replace(config, witness=replace(config.witness, endpoint=endpoint))
@@ -59,13 +61,13 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
     def _config_with_relays(self, host: str, targets: Mapping[str, Collection[str]]) -> ClusterConfig:
         """Return the configuration for `host`, with relays in front of `targets` (endpoint keys by server name)."""
         servers = []
-        for server in self._direct_config.servers:
+        for server in self._config_without_relays.servers:
             relayed: dict[str, Any] = {
                 key: self._start_relay((host, server.name), getattr(server, key))
                 for key in targets.get(server.name, ())
             }
             servers.append(replace(server, **relayed))
-        return replace(self._direct_config, servers=tuple(servers))
+        return replace(self._config_without_relays, servers=tuple(servers))
 
     def _start_relay(self, link: Link, endpoint: str) -> str:
         relay = TcpRelay(int(endpoint.rpartition(":")[2]), partial(self._transform_chunk, link))

@@ -72,7 +72,7 @@ def check_concurrent_requests(stage: LoadDriver) -> AcceptanceResult:
         for name in faculty.programs.values()
     ]
     results = stage.send_requests(requests, len(requests))
-    _await_quiescence(stage)
+    _await_equal_logs(stage)
     with open_log_readonly(_primary_data_directory(stage)) as log:
         double_grants = sum(rule.rule in ("double-grant", "conservation") for rule in find_rule_violations(log))
     answered = sum(result.status in DEFINITE for result in results)
@@ -128,7 +128,7 @@ def check_lab_exhaustion(stage: LoadDriver) -> AcceptanceResult:
 
 def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if the primary freezes before reading it and is then killed."""
-    faculty, primary = stage.config.faculties[1], stage.await_replaceable_primary()
+    faculty, primary = stage.config.faculties[1], stage.await_failover_ready()
     stage.kill(primary, signal.SIGSTOP)
     on_step("frozen", server=primary["name"])
 
@@ -141,7 +141,7 @@ def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_st
         [result] = stage.send_requests(_build_requests(faculty, _unique_term_name("CP5"), (7, 2)), 1)
     on_step("restarted", server=primary["name"])
     stage.restart_killed_server(primary["name"])
-    _await_quiescence(stage)
+    _await_equal_logs(stage)
     times = _count_confirmations(stage, result)
     is_met = result.status == ACCEPTED and times == 1 and (result.epoch or 0) > primary["epoch"]
     return AcceptanceResult(
@@ -245,7 +245,7 @@ def check_lost_reply(stage: LoadDriver, directory: Path, on_step: StepObserver =
 
         with _run_in_background(drop_and_restore_connection):
             [result] = stage.send_requests([RequestToSend(faculty, request)], 1)
-        _await_quiescence(stage)
+        _await_equal_logs(stage)
         times = _count_confirmations(stage, result)
     return AcceptanceResult(
         "CP10",
@@ -264,7 +264,7 @@ def _send_in_sequence(
 ) -> list[FinalReply]:
     """Send the requests one at a time, wait until all servers have committed the same log, and return the results."""
     results = stage.send_requests(_build_requests(faculty, term, *rooms), 1)
-    _await_quiescence(stage)
+    _await_equal_logs(stage)
     return results
 
 
@@ -292,7 +292,7 @@ def _export_primary_events(stage: LoadDriver) -> Iterator[dict[str, Any]]:
             yield from exporter.export_batch(batch)
 
 
-def _await_quiescence(stage: LoadDriver) -> None:
+def _await_equal_logs(stage: LoadDriver) -> None:
     """Wait until all servers have committed the same log.
 
     Only then is a running server's commit point current on disk.

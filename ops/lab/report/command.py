@@ -16,7 +16,7 @@ from ops.config.directory import config_in_force, is_cluster_directory
 from ops.lab.report import tables
 from ops.lab.report.aggregation import build_report_data
 from ops.lab.report.latency_reader import longest_log_directory, read_request_latencies
-from ops.lab.report.output_files import PAGE, write_files
+from ops.lab.report.output_files import PAGE, write_report_files
 from ops.lab.report.room_counts import count_rooms_by_state
 from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_saved_replies
 from ops.lab.report.terminal_table3 import format_latency_table
@@ -86,9 +86,9 @@ def report(
     def generate_report() -> dict[str, Any]:
         model = read_request_latencies(config, output_dir, results)
         data = build_report_data(
-            config, model, run, count_rooms_by_state(longest_log_directory(config), _terms_to_show(run))
+            config, model, run, count_rooms_by_state(longest_log_directory(config), _workload_names_by_term(run))
         )
-        write_files(output_dir, data, model, language)
+        write_report_files(output_dir, data, model, language)
         return data
 
     data = generate_report() if runs else call_in_child_process(directory, generate_report)
@@ -116,7 +116,7 @@ def _run_workloads(directory: Path, *, repeat: int, mirrored: bool, only_table3:
         raise
 
 
-def _terms_to_show(run: RunRecord | None) -> dict[str, str] | None:
+def _workload_names_by_term(run: RunRecord | None) -> dict[str, str] | None:
     """Return the terms whose rooms the report shows: each workload's last term, mapped to the workload's name."""
     if run is None:
         return None

@@ -88,7 +88,7 @@ class LoadDriver:
             raise CommandExit("the cluster has no primary server", UNREACHABLE)
         return dict(active_servers[0])
 
-    def await_replaceable_primary(self) -> dict[str, Any]:
+    def await_failover_ready(self) -> dict[str, Any]:
         """Wait until the backup is in sync and could take over, then return the status of the primary."""
         self._await_ready()
         return self.primary_status()

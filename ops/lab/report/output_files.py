@@ -25,7 +25,7 @@ LEG_COLUMNS: Final = (
 USAGE_COLUMNS: Final = ("process", "at_us", "cpu_percent", "resident_mb")
 
 
-def write_files(directory: Path, figures: Mapping[str, Any], model: LatencyReadModel, language: str) -> None:
+def write_report_files(directory: Path, figures: Mapping[str, Any], model: LatencyReadModel, language: str) -> None:
     """Write all report files, replacing any existing ones. Raise `OSError` on failure."""
     words = load_report_translations(language)
     directory.mkdir(parents=True, exist_ok=True)

@@ -70,11 +70,11 @@ class UsageSampler:
     def _sample_processes(self) -> None:
         at_us = read_clock().boot_us
         for name, pid in dict(self._get_pids()).items():
-            used = _read_usage(pid)
+            used = _read_cpu_and_memory(pid)
             if used is None:
                 continue
             self._record_sample(name, pid, at_us, *used)
-            children = [usage for child in child_pids(pid) if (usage := _read_usage(child)) is not None]
+            children = [usage for child in child_pids(pid) if (usage := _read_cpu_and_memory(child)) is not None]
             if children:
                 ticks, resident = (sum(column) for column in zip(*children, strict=True))
                 self._record_sample(f"{name} workers", pid, at_us, ticks, resident)
@@ -92,11 +92,11 @@ class UsageSampler:
 
 def cpu_time_s(pid: int) -> float:
     """Return the CPU time that a process has used, in seconds at clock-tick resolution, or 0 if it has exited."""
-    usage = _read_usage(pid)
+    usage = _read_cpu_and_memory(pid)
     return 0.0 if usage is None else usage[0] / _TICKS_A_SECOND
 
 
-def _read_usage(pid: int) -> tuple[int, int] | None:
+def _read_cpu_and_memory(pid: int) -> tuple[int, int] | None:
     """Return a process's CPU ticks and resident bytes, or None if it has exited."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

@@ -55,7 +55,7 @@ def run_workload_rounds(stage: LoadDriver, columns: Iterable[LoadSpec], repeat: 
 def kill_primary_under_load(stage: LoadDriver) -> PrimaryKill:
     """Send requests, kill the primary once half are answered, wait for the other results, and restart it."""
     requests = stage.build_requests(STRUCK_REQUESTS, *MINIMUM, "struck")
-    primary = stage.await_replaceable_primary()
+    primary = stage.await_failover_ready()
     completed = 0
     killed_us = 0
 
@@ -64,7 +64,7 @@ def kill_primary_under_load(stage: LoadDriver) -> PrimaryKill:
         completed += 1
         if completed == STRUCK_REQUESTS // 2:
             if result.epoch != primary["epoch"]:  # on a busy machine, the backup was dropped or has taken over
-                primary = stage.await_replaceable_primary()
+                primary = stage.await_failover_ready()
             stage.kill(primary)
             killed_us = read_clock().boot_us
 

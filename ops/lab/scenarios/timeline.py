@@ -47,19 +47,19 @@ class Timeline:
         self._directory = directory
         self._show_step = show
         self._began_us = read_clock().wall_us
-        self._pending_actions: list[Step] = []
+        self._unshown_action_steps: list[Step] = []
         self._recorded_steps: set[tuple[str, str, str]] = set()
-        self._results_seen = 0
+        self._seen_result_count = 0
 
     def record_action(self, name: str, **values: Any) -> None:
         """Record an action of the demo. This does no I/O, so it does not disturb the timing of a scenario."""
-        self._pending_actions.append(Step(time.time_ns() // 1_000, "demo", name, values))
+        self._unshown_action_steps.append(Step(time.time_ns() // 1_000, "demo", name, values))
 
     def flush(self) -> None:
         """Wait until the servers have committed the same log, then show all new steps in order of time."""
         poll_until(lambda: are_servers_converged(self._load_driver.config), SETTLED_WITHIN_S)
-        new_steps = [*self._pending_actions, *self._steps_from_replies()]
-        self._pending_actions = []
+        new_steps = [*self._unshown_action_steps, *self._steps_from_replies()]
+        self._unshown_action_steps = []
         for step in (*self._steps_from_events(), *self._steps_from_process_logs()):
             # Both sources are read from the start each time, and a refused client reconnects many times.
             identity = step.actor, step.name, repr(step.values)
@@ -76,8 +76,8 @@ class Timeline:
 
     def _steps_from_replies(self) -> Iterator[Step]:
         now = read_clock()
-        for reply in self._load_driver.told[self._results_seen :]:
-            self._results_seen += 1
+        for reply in self._load_driver.told[self._seen_result_count :]:
+            self._seen_result_count += 1
             sent_us = now.wall_us - (now.boot_us - reply.began_us)
             request = {"faculty": reply.faculty_id, "classrooms": reply.classrooms, "labs": reply.labs}
             yield Step(sent_us, "program", "request", request)

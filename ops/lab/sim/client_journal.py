@@ -99,7 +99,7 @@ class ClientJournal:
             _assert_expected_reply(isinstance(answer, Result) and answer.code == commands.CONFLICT, command, answer)
         elif isinstance(command, Release):
             _assert_expected_reply(isinstance(answer, Result) and answer.code == commands.RELEASED, command, answer)
-            self._check_seq(command, transaction, seq)
+            self._check_seq_is_newer(command, transaction, seq)
             _assert_expected_reply(self.released.setdefault(transaction, seq) == seq, command, answer)
         elif isinstance(answer, Proposal):
             _assert_expected_reply(isinstance(command, Reserve), command, answer)
@@ -131,7 +131,7 @@ class ClientJournal:
 
         Deadlines are not compared, because an outage postpones them.
         """
-        self._check_seq(command, transaction, seq)
+        self._check_seq_is_newer(command, transaction, seq)
         first_reply, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
         _assert_expected_reply((proposal[:4], seq) == (first_reply[:4], first_seq), command, proposal, first_reply)
 
@@ -141,9 +141,9 @@ class ClientJournal:
         if ENDINGS[result.status, result.code] in ("Confirmed", "Rejected"):
             if self.is_accepted_in_advance(transaction):
                 _assert_expected_reply(result.status == commands.ACCEPTED, command, result)
-                self._check_seq(self.reserves[transaction], transaction, seq)
+                self._check_seq_is_newer(self.reserves[transaction], transaction, seq)
             elif isinstance(command, Answer):
-                self._check_seq(command, transaction, seq)
+                self._check_seq_is_newer(command, transaction, seq)
         result = result._replace(now=None)  # the original allocation is fixed, but the current one may change
         first_reply = self.results.setdefault(transaction, (result, seq))
         _assert_expected_reply((result, seq) == first_reply, command, (result, seq), first_reply)
@@ -151,7 +151,7 @@ class ClientJournal:
             proposal, _ = self.proposals[transaction]
             _assert_expected_reply(result[4:7] == proposal[1:4], command, result, proposal)
 
-    def _check_seq(self, command: Any, transaction: Transaction, seq: int | None) -> None:
+    def _check_seq_is_newer(self, command: Any, transaction: Transaction, seq: int | None) -> None:
         """Check that the reply's sequence number is above all those acknowledged before the command was sent."""
         _assert_expected_reply(
             seq is not None and seq > self._min_seq_by_command[type(command), transaction], command, f"seq {seq}"
@@ -169,7 +169,7 @@ class ClientJournal:
         for violation in check_rooms(log.batches(), observations, across_terms=True):
             raise InvariantViolation("I9", f"{violation.rule} at seq {violation.seq}: {violation.sentence}")
         self._check_receipts(log)
-        self._check_holds(log)
+        self._check_no_early_expiry(log)
 
     def _check_receipts(self, log: EventLog) -> None:
         """Check that each reply's sequence number points to the matching event in the log (I5)."""
@@ -199,7 +199,7 @@ class ClientJournal:
                 "I5", f"replies referred to events that are not in the log: {reported_events or operator_replies}"
             )
 
-    def _check_holds(self, log: EventLog) -> None:
+    def _check_no_early_expiry(self, log: EventLog) -> None:
         """Check that no proposal expired before its rooms had been held for `hold_ms` of real time (A9).
 
         The exact start of a hold is unknown. It is therefore measured from the creation of the batch before the one

@@ -23,7 +23,7 @@ from ops.lab.sim.suite import (
     ScheduleFailure,
     SeededSchedule,
     run_directed_schedules,
-    run_parallel,
+    run_schedules_in_parallel,
 )
 from ops.terminal.exit_codes import OK, REFUSED
 from ops.terminal.output import JSON, TABLE, output_option
@@ -172,7 +172,7 @@ def _run_simulations(
     totals = NOTHING
     if not failures:
         with progress_bar("schedules", len(seeds) * len(names)) as update, open_pool(jobs) as pool:
-            for totals in run_parallel(pool, names, seeds, mutant, one_round_trip=one_round_trip):
+            for totals in run_schedules_in_parallel(pool, names, seeds, mutant, one_round_trip=one_round_trip):
                 update(totals.schedules)
     seconds = time.monotonic() - started
     failure = failures[0] if failures else totals.failure

@@ -158,7 +158,9 @@ class EndToEndLoad:
         )
         self._send_request(program)
         if rng.random() < RIVALS:
-            self.cluster.call_later(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
+            self.cluster.call_later(
+                rng.randint(*RIVAL_US), self._send_conflict_from_other_client, program, program.request
+            )
 
     def _send_request(self, program: SimulatedProgram) -> None:
         program.is_done = False
@@ -226,7 +228,7 @@ class EndToEndLoad:
         program.is_done = True
         next_step: Callable[[SimulatedProgram], None] = self._begin_transaction
         if response.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
-            next_step = self._send_duplicate if chance < 0.2 else self._send_conflict
+            next_step = self._send_duplicate if chance < 0.2 else self._send_conflicting_request
         self.cluster.call_later(
             rng.randint(*(PAUSE_US if response.status == UNAVAILABLE else THINK_US)), next_step, program
         )
@@ -237,14 +239,14 @@ class EndToEndLoad:
             self.commands += 1
             self._send_request(program)
 
-    def _send_conflict(self, program: SimulatedProgram) -> None:
+    def _send_conflicting_request(self, program: SimulatedProgram) -> None:
         """Send a different request with the same id, which must return a conflict."""
         if not self.stopped:
             self.commands += 1
             program.request = program.request._replace(classrooms=program.request.classrooms + 1)
             self._send_request(program)
 
-    def _send_rival_conflict(self, program: SimulatedProgram, request: ProgramRequest) -> None:
+    def _send_conflict_from_other_client(self, program: SimulatedProgram, request: ProgramRequest) -> None:
         """Have a second client send a different request with the same id, during or shortly after the original."""
         rival = program.rival
         if rival is not None and rival.is_done and not self.stopped:

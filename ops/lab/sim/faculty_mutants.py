@@ -41,12 +41,12 @@ def _fabricate_denial(self: FacultyCore, transaction_id: str, reason: str | None
 
 
 def _follow_ignoring_epochs(self: FacultyCore, now: ClockReading) -> list[Effect]:
-    heartbeats = self._heartbeats
-    self._heartbeats = {
+    heartbeats = self._last_heartbeat_by_server
+    self._last_heartbeat_by_server = {
         name: _LastHeartbeat(heartbeat._replace(epoch=1), boot_us) for name, (heartbeat, boot_us) in heartbeats.items()
     }
     effects = _follow(self, now)
-    self._heartbeats = heartbeats
+    self._last_heartbeat_by_server = heartbeats
     return effects
 
 

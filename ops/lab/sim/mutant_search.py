@@ -11,9 +11,9 @@ from ops.lab.sim.suite import (
     ScheduleFailure,
     SeededSchedule,
     SuiteTotals,
+    generate_schedule_chunks,
     run_directed_schedules,
     run_schedules,
-    schedule_chunks,
 )
 
 
@@ -57,7 +57,7 @@ def search_for_mutants(
     seeded_failures: dict[str, ScheduleFailure] = {}
 
     def generate_tasks() -> Iterator[tuple[str, list[SeededSchedule]]]:
-        for chunk in schedule_chunks(loads, seeds):
+        for chunk in generate_schedule_chunks(loads, seeds):
             yield from ((name, chunk) for name in names if name not in seeded_failures)
 
     for name, totals in pool.map_in_order(_run_mutant_schedules, generate_tasks()):

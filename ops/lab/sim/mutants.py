@@ -101,7 +101,7 @@ def _skip_deadline_extension(self: Holds, by_us: int) -> None:
     """Inject a bug: leave the deadlines unchanged after an outage."""
 
 
-def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
+def _repeat_result_unchecked(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
     return ReadResult(result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
 
 
@@ -115,7 +115,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "conflict taken for a repetition": Mutant(
         "A10",
         "a different request with a known id gets the original request's result",
-        ((reserve, "answer_retry_of_finished", _repeat_without_compare),),
+        ((reserve, "answer_retry_of_finished", _repeat_result_unchecked),),
     ),
     "mobile lab counted twice": Mutant(
         "A14",
@@ -148,7 +148,10 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "repeated change done twice": Mutant(
         "A10",
         "a correction that is sent again is carried out again",
-        ((WriteModel, "find_admin_outcome", _ignore_earlier_results), (WriteModel, "_store_command", _remember_newest)),
+        (
+            (WriteModel, "find_admin_outcome", _ignore_earlier_results),
+            (WriteModel, "_store_admin_outcome", _remember_newest),
+        ),
     ),
     "deadline by wall clock": Mutant(
         "R13", "log time follows the wall clock", ((LogClock, "ts_us", _wall_clock_timestamp),)

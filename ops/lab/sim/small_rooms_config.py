@@ -46,12 +46,12 @@ CALENDARS = {
 """The dates of three terms in four. They overlap, and begin on a Monday, a Sunday and a Wednesday."""
 
 
-def small_state_machine() -> RoomsMachine:
+def create_small_state_machine() -> RoomsMachine:
     """Return the rooms state machine, configured with the small test catalog."""
     return RoomsMachine(CATALOG, hold_ms=HOLD_MS, bounds=BOUNDS)
 
 
-def state_machine_with_joined_rooms() -> RoomsMachine:
+def create_joined_rooms_machine() -> RoomsMachine:
     """Return the rooms state machine, configured with rooms that can be combined and terms that overlap."""
     return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS, calendars=CALENDARS)
 

@@ -25,7 +25,7 @@ from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.operator_changes_load import OperatorChangesLoad
 from ops.lab.sim.process_pool import ProcessPool
 from ops.lab.sim.rooms_load import RoomsLoad
-from ops.lab.sim.small_rooms_config import small_state_machine, state_machine_with_joined_rooms
+from ops.lab.sim.small_rooms_config import create_joined_rooms_machine, create_small_state_machine
 from projections.chat.group_membership import GroupRegistry
 
 LEDGER = "ledger"
@@ -37,10 +37,10 @@ CHAT = "chat"
 
 LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
     LEDGER: (lambda: (Ledger(),), LedgerLoad),
-    ROOMS: (lambda: (small_state_machine(),), RoomsLoad),
-    FACULTIES: (lambda: (small_state_machine(),), EndToEndLoad),
-    TERMS: (lambda: (state_machine_with_joined_rooms(),), OperatorChangesLoad),
-    DIRECTORY: (lambda: (small_state_machine(),), DirectoryLoad),
+    ROOMS: (lambda: (create_small_state_machine(),), RoomsLoad),
+    FACULTIES: (lambda: (create_small_state_machine(),), EndToEndLoad),
+    TERMS: (lambda: (create_joined_rooms_machine(),), OperatorChangesLoad),
+    DIRECTORY: (lambda: (create_small_state_machine(),), DirectoryLoad),
     CHAT: (lambda: (GroupRegistry(),), ChatLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""
@@ -165,7 +165,7 @@ def run_schedules(schedules: Sequence[SeededSchedule], mutant: str | None = None
     return totals
 
 
-def schedule_chunks(
+def generate_schedule_chunks(
     loads: Sequence[str], seeds: range, *, one_round_trip: bool = False
 ) -> Iterator[list[SeededSchedule]]:
     """Yield the schedules for every seed and workload, in order, in chunks sized for a worker process."""
@@ -174,12 +174,12 @@ def schedule_chunks(
         yield [SeededSchedule(load, seed, one_round_trip=one_round_trip) for seed in chunk for load in loads]
 
 
-def run_parallel(
+def run_schedules_in_parallel(
     pool: ProcessPool, loads: Sequence[str], seeds: range, mutant: str | None, *, one_round_trip: bool = False
 ) -> Iterator[SuiteTotals]:
     """Run every workload at every seed in `pool`, yielding running totals until the first failure."""
     totals = NOTHING
-    tasks = ((chunk, mutant) for chunk in schedule_chunks(loads, seeds, one_round_trip=one_round_trip))
+    tasks = ((chunk, mutant) for chunk in generate_schedule_chunks(loads, seeds, one_round_trip=one_round_trip))
     for chunk_totals in pool.map_in_order(run_schedules, tasks):
         totals += chunk_totals
         yield totals

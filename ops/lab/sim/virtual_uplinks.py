@@ -52,13 +52,13 @@ class VirtualReqUplink(PerRequestConnections[bytes]):
         super().__init__(CONNECTIONS_MAX)
         self._name = name
         self._send_payload = send
-        self._connections_opened = 0
+        self._opened_connection_count = 0
 
     def send(self, transaction_id: str, server: str, connection: bytes | None, payload: bytes) -> bytes | None:
         """Send a payload, opening a connection if needed. Return the connection, or None if its queue is full."""
         if connection is None:
-            self._connections_opened += 1
-            connection = f"{self._name}, connection {self._connections_opened}".encode()
+            self._opened_connection_count += 1
+            connection = f"{self._name}, connection {self._opened_connection_count}".encode()
         return connection if self._send_payload(server, connection, payload) else None
 
     def close_connection(self, connection: bytes) -> None:

@@ -30,11 +30,11 @@ class TourClient:
 
     def populate_term(self, term: InventedTerm) -> int:
         """Open the term and fill it. Return the number of the closure's event. Raise `CommandExit` on failure."""
-        self._send_term_change(term.dates_request())
+        self._send_term_change(term.build_term_dates_request())
         self._request_sections(term.sections, expected_status=ACCEPTED)
         self._request_sections([term.section_to_be_denied()], expected_status=DENIED)
-        self._send_term_change(term.cancellation_request())
-        return self._send_term_change(term.closure_request())
+        self._send_term_change(term.build_cancellation_request())
+        return self._send_term_change(term.build_room_closure_request())
 
     def send(self, faculty_id: int, message: ProgramRequest | Reserve | ReleaseRequest) -> None:
         """Send a message of a faculty or its program, and wait for the reply or a timeout. Replies are not kept."""

@@ -16,7 +16,7 @@ import click
 from nodes.config.cluster import BOTH
 from nodes.config.file import ENVIRONMENT_PREFIX
 from nodes.config.today import NOW_VARIABLE
-from nodes.rooms.catalog_file import catalog_text
+from nodes.rooms.catalog_file import format_catalog_csv
 from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, listen_option
 from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
@@ -30,7 +30,7 @@ from ops.lab.tour.traffic import BOOKINGS_KEPT, Traffic
 from ops.lab.tour.welcome import print_welcome
 from ops.launch.console import print_event
 from ops.launch.event_monitor import EventMonitor
-from ops.launch.up import start_metrics, start_prometheus, start_web, supervise
+from ops.launch.up import start_metrics_gateway, start_prometheus, start_web, supervise
 from ops.terminal.options import DIRECTORY
 from ops.terminal.time_zone import set_display_zone, today
 
@@ -67,7 +67,7 @@ def tour(
     with new_cluster_directory("tour", directory, keep=False) as cluster_dir:
         click.echo("Starting a cluster and filling an invented term...", err=True)
         base_port = None if default_ports else find_free_base_port()
-        rooms = catalog_text(campus_rooms())
+        rooms = format_catalog_csv(campus_rooms())
         config = prepare_cluster(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
         set_display_zone(config.time_zone)
         term = InventedTerm(config.term, today())
@@ -77,7 +77,7 @@ def tour(
                 client = TourClient(driver)
                 closure_seq = client.populate_term(term)
                 if metrics_listen is not None:
-                    start_metrics(cluster, cluster_dir, metrics_listen, chat=False)
+                    start_metrics_gateway(cluster, cluster_dir, metrics_listen, chat=False)
                 elif shutil.which(PROMETHEUS):
                     start_prometheus(cluster, cluster_dir, chat=False)
                 activity = _Activity(cluster, client, term)

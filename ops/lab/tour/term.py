@@ -69,7 +69,7 @@ class InventedTerm:
         self.last = self.first + timedelta(weeks=WEEKS, days=-1)
         self.sections = list(_plan_sections())
 
-    def dates_request(self) -> DatesRequest:
+    def build_term_dates_request(self) -> DatesRequest:
         monday = self.first + timedelta(weeks=BREAK_WEEK - 1)
         term_break = str(monday), str(monday + timedelta(days=6)), "Semana de receso"
         return DatesRequest("dates", self.name, str(self.first), str(self.last), (term_break,))
@@ -81,7 +81,7 @@ class InventedTerm:
         requirements = rival.requirements._replace(seats=150, group="01")
         return rival._replace(transaction_id="late-section", course="Cátedra de Paz", requirements=requirements)
 
-    def closure_request(self) -> PlacementsRequest:
+    def build_room_closure_request(self) -> PlacementsRequest:
         """Return a closure of ten days. The primary chooses other rooms for the displaced sections."""
         displaced = [section for section in self.sections if section.room.id == CLOSED_ROOM]
         moves = [Change(section.faculty_id, section.transaction_id, CLOSED_ROOM, to=None) for section in displaced]
@@ -95,7 +95,7 @@ class InventedTerm:
             last=str(self.today + timedelta(days=9)),
         )
 
-    def cancellation_request(self) -> PlacementsRequest:
+    def build_cancellation_request(self) -> PlacementsRequest:
         section = next(filter(self._meets_today, self.sections))
         return PlacementsRequest(
             "cancellation",

@@ -61,7 +61,7 @@ class AllocationFilter(NamedTuple):
             raise CommandExit(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
         newest_first = chain.from_iterable(map(AllocationHistory(history).allocations_in, reversed(history.terms)))
-        if is_name and not any(map(self._has_program, newest_first)):
+        if is_name and not any(map(self._matches_program, newest_first)):
             raise CommandExit(f"no program {self.program} has had rooms {scope}", USAGE)
         if self.person is not None and not events_of_person(history, self.person):
             raise CommandExit(f"the log names no person or token {self.person} {scope}", USAGE)
@@ -101,13 +101,13 @@ class AllocationFilter(NamedTuple):
         return list(history.terms) if self.term is None else [self.term]
 
     def _matches(self, allocation: Allocation) -> bool:
-        is_owner = self.faculty_id in (None, allocation.faculty_id) and self._has_program(allocation)
+        is_owner = self.faculty_id in (None, allocation.faculty_id) and self._matches_program(allocation)
         if not is_owner or not self.search:
             return is_owner
         programs = filter(None, (allocation.program, allocation.asked_as))
         return contains_text(fold_for_search(self.search), programs, allocation.requirements or ANY)
 
-    def _has_program(self, allocation: Allocation) -> bool:
+    def _matches_program(self, allocation: Allocation) -> bool:
         """Return whether an allocation belongs to the selected program, by id or by name ignoring case and accents."""
         if self.program is None or self.program == str(allocation.program_id):
             return True

@@ -194,7 +194,7 @@ class FileOptions(NamedTuple):
     confirmed_faculties: tuple[str, ...]
     yes: bool
 
-    def reject_without_file(self) -> None:
+    def reject_if_used_without_file(self) -> None:
         """Raise UsageError if any of these options was given without --file."""
         if self.cross_listed:
             raise click.UsageError("--cross-listed requires --file")

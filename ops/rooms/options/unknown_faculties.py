@@ -39,11 +39,11 @@ class FacultiesToAdd:
     ) -> None:
         self.config = self._current_config = config
         self._cluster = cluster
-        self._is_requested = is_requested or bool(confirmed_names)
+        self._is_adding_requested = is_requested or bool(confirmed_names)
         self._confirmed_names = confirmed_names
         self._may_prompt = not yes and sys.stdin.isatty()
         self._offer = FacultyOffer((), {})
-        self._is_accepted = False
+        self._is_offer_accepted = False
 
     def read(self, read: Callable[..., RequestImport], data: bytes, **options: Any) -> RequestImport:
         """Parse a file with `read`, including the rows of its unknown faculties if those are to be added.
@@ -55,8 +55,8 @@ class FacultiesToAdd:
         unknown_names = parsed_file.unknown_faculties
         used_ids = self._used_faculty_ids() if unknown_names else []
         self._offer = plan_new_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
-        self._is_accepted = bool(self._offer.names) and self._confirm_offer()
-        if not self._is_accepted:
+        self._is_offer_accepted = bool(self._offer.names) and self._confirm_offer()
+        if not self._is_offer_accepted:
             return parsed_file
         faculties = {**self.config.logged.faculties, **self._offer.planned}
         self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
@@ -71,29 +71,29 @@ class FacultiesToAdd:
             return []
 
     @property
-    def confirmation_prefix(self) -> str:
+    def confirmation_prompt_prefix(self) -> str:
         """The first words of the confirmation prompt."""
-        return f"Add {_format_faculty_count(self._offer)} and send" if self._is_accepted else "Send"
+        return f"Add {_format_faculty_count(self._offer)} and send" if self._is_offer_accepted else "Send"
 
     def print_offer(self) -> None:
         """Print to stderr which names look like typos, and which faculties will or could be added."""
         for line in self._offer_lines():
             echo(line, err=True)
 
-    def add_accepted(self) -> None:
+    def add_accepted_faculties(self) -> None:
         """Add the accepted faculties, if any. Raise CommandExit or KeysError."""
-        if not self._is_accepted:
+        if not self._is_offer_accepted:
             return
         send_directory_change(self.config, self._offer.to_directory_change, OPERATOR, "add the faculties")
         echo(f"added {_format_faculty_count(self._offer)} to the cluster", err=True)
 
     def _confirm_offer(self) -> bool:
         offer = self._offer
-        if self._is_requested and not offer.can_add:
+        if self._is_adding_requested and not offer.can_add:
             self.print_offer()
             raise CommandExit("no faculty was added, and nothing was sent", REFUSED)
-        if self._is_requested or not (offer.can_add and self._may_prompt):
-            return self._is_requested
+        if self._is_adding_requested or not (offer.can_add and self._may_prompt):
+            return self._is_adding_requested
         question = (
             f"The cluster lacks {_format_faculty_count(offer)}: {printable_text(', '.join(offer.names))}. "
             "Add to the cluster?"
@@ -105,7 +105,7 @@ class FacultiesToAdd:
         for name, suggestion in offer.typos.items():
             remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
             yield printable_text(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
-        if self._is_accepted:
+        if self._is_offer_accepted:
             yield printable_text(
                 f"faculties to add: {', '.join(f'{name} (id {number})' for number, name in offer.planned.items())}"
             )

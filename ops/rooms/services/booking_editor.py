@@ -7,7 +7,7 @@ from datetime import date
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from ops.rooms.services.correction_effects import exact_amendment
+from ops.rooms.services.correction_effects import build_exact_amendment
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import SectionKey, nearest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Release
@@ -30,7 +30,7 @@ from projections.rooms.domain.placements import (
     unchanged_meetings,
     whole_meetings,
 )
-from projections.rooms.domain.requested_dates import dated_spans, has_several_meetings, span_on, weekly_summary
+from projections.rooms.domain.requested_dates import dated_spans, has_several_meetings, span_on_date, weekly_summary
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.series import Series, dated_span_of
 from projections.rooms.domain.term_calendar import (
@@ -126,7 +126,7 @@ class BookingEditor:
     def _to_backward_compatible_form(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
         """State a booking's single new date as hours and a week if possible, which older servers understand too."""
         requirements, calendar, dates = self.booking.requirements, self.booking.calendar, amendment.dates
-        is_whole = not (scope.first or scope.last) and self._scope_times(scope) == ALWAYS
+        is_whole = not (scope.first or scope.last) and self._resolve_scope_times(scope) == ALWAYS
         if not (dates and calendar and is_whole) or requirements.has_extended_fields or dates[0][0] != dates[-1][0]:
             return amendment
         if amendment.hours is not None or amendment.weeks is not None or parse_date(dates[0][0]) not in calendar:
@@ -145,12 +145,12 @@ class BookingEditor:
     def require_meetings(self, scope: CorrectionScope) -> Times:
         """Return the meetings in `scope`, of which there must be one."""
         booking = self.booking
-        if times := booking.meetings & whole_meetings(booking.requirements.times, self._scope_times(scope)):
+        if times := booking.meetings & whole_meetings(booking.requirements.times, self._resolve_scope_times(scope)):
             return times
         days = (meeting.day for meeting in booking.dated_times(booking.meetings & Times.of(scope.hours)).occurrences())
         raise self.error("no_meeting", scope.first and nearest_day(days, scope.first))
 
-    def _scope_times(self, scope: CorrectionScope) -> Times:
+    def _resolve_scope_times(self, scope: CorrectionScope) -> Times:
         calendar = self.booking.calendar
         return scope.resolve_times(calendar).for_request(self.booking.requirements, calendar).times
 
@@ -242,10 +242,12 @@ class BookingEditor:
         changes = tuple(
             PlacementChange(*self.key, room, destination, *period) for period in meeting_periods(new.times, added)
         )
-        return self.exact_command(new)._replace(changes=changes if room != destination else ())
+        return self.build_exact_amend_command(new)._replace(changes=changes if room != destination else ())
 
-    def exact_command(self, new: Requirements) -> CorrectPlacements:
-        return self.base._replace(amendments=(exact_amendment(self.key, self.booking.requirements, new),), exact=True)
+    def build_exact_amend_command(self, new: Requirements) -> CorrectPlacements:
+        return self.base._replace(
+            amendments=(build_exact_amendment(self.key, self.booking.requirements, new),), exact=True
+        )
 
 
 class SelectedMeetings(NamedTuple):
@@ -265,7 +267,7 @@ class SelectedMeetings(NamedTuple):
         return scope._replace(times=scope.times - self._unselected_meetings_on_day())
 
     @property
-    def times_in_room(self) -> Times:
+    def times_in_same_room(self) -> Times:
         """The selected meetings that are in the same room as the first, or that lack a room like it."""
         times = self.editor.booking.meetings & self.scope.times
         for room, room_times in self.editor.booking.rooms_during(times).items():
@@ -289,7 +291,7 @@ class SelectedMeetings(NamedTuple):
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""
         command = self._build_amendment(cancels=True)
         new = self.editor.requirements_after(command)
-        return self.editor.exact_command(new) if new.is_cancelled else command
+        return self.editor.build_exact_amend_command(new) if new.is_cancelled else command
 
     def move(self, destination: str) -> CorrectPlacements:
         return self._scoped_empty_correction()._replace(changes=(Change(*self.editor.key, self.room, destination),))
@@ -304,7 +306,7 @@ class SelectedMeetings(NamedTuple):
         if not self.includes_later:
             command = self._build_amendment(dates=(dated_span_of(new),))
         elif self.weekdays:
-            command = self._build_amendment(hours=self._new_hours(new, weekdays))._replace(at=None)
+            command = self._build_amendment(hours=self._rescheduled_hours(new, weekdays))._replace(at=None)
         else:
             dates = []
             for meeting in editor.meetings[editor.meetings.index(self.occurrence) :]:
@@ -315,7 +317,7 @@ class SelectedMeetings(NamedTuple):
             raise editor.error("unchanged")
         return command
 
-    def _new_hours(self, new: Occurrence, weekdays: Collection[int]) -> Hours:
+    def _rescheduled_hours(self, new: Occurrence, weekdays: Collection[int]) -> Hours:
         if not weekdays:
             raise self.editor.error("no_weekday")
         old_hours = self.editor.booking.requirements.hours
@@ -379,7 +381,7 @@ def build_release_command(
 
 
 def _meeting_to_times(meeting: Occurrence, calendar: TermCalendar) -> Times:
-    return Times((span_on(*meeting, calendar),))
+    return Times((span_on_date(*meeting, calendar),))
 
 
 def _slots_to_minutes(start_slot: int, end_slot: int) -> tuple[int, int]:

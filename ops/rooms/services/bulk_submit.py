@@ -30,7 +30,7 @@ from ops.rooms.services.direct_requests import send_in_order
 from ops.rooms.services.preview_mismatches import PreviewMismatch
 from ops.rooms.services.sender import Sender
 from ops.rooms.services.server_requests import ask_primary, exit_status_of, is_unanswered, with_attribution
-from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, lacks_hours
+from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
@@ -168,7 +168,7 @@ class BulkSubmission:
                 self._rows_by_superseded_allocation[allocation].append(row)
         self.total = len(self._requests.keys() | self.results.keys())
         """The number of requests that have been sent or are to be sent."""
-        self._withdrawals = deque(preview.withdrawn_bookings)
+        self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
         self._effective_date, self._first_day = preview.since, str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
@@ -178,10 +178,10 @@ class BulkSubmission:
             NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments
         )
         self._room_changes = _assign_transaction_ids(preview.room_changes)
-        self._exception_corrections = {
+        self._series_exception_corrections = {
             index: _assign_transaction_ids(rows[index].exceptions) for index, _ in preview.replacements
         }
-        self._replacements = deque(preview.replacements)
+        self._pending_replacements = deque(preview.replacements)
 
     @property
     def requests(self) -> Sequence[ImportedRequest]:
@@ -191,7 +191,7 @@ class BulkSubmission:
     @property
     def unresolved_requests(self) -> Sequence[ImportedRequest]:
         """The requests that have no definite result yet."""
-        return self._filter_unresolved(self._requests.values())
+        return self._select_unresolved_requests(self._requests.values())
 
     @property
     def last_receipt(self) -> Receipt | None:
@@ -209,7 +209,7 @@ class BulkSubmission:
     def is_complete(self) -> bool:
         return not (self.is_halted or self.unresolved_requests)
 
-    def _filter_unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
+    def _select_unresolved_requests(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
         return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
 
     @property
@@ -228,7 +228,7 @@ class BulkSubmission:
         if self.import_id or not faculty_ids or not self._import_target.config.logged.is_active:
             return 0
         self._require_keys()
-        role = self._starting_role(faculty_ids)
+        role = self._role_for_import_start(faculty_ids)
         if role is None:
             return 0
         import_id = str(uuid4())
@@ -242,7 +242,7 @@ class BulkSubmission:
         self.import_id = import_id
         return self.last_seq
 
-    def _starting_role(self, faculty_ids: Set[int]) -> Principal | None:
+    def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:
         """Return the role in which to start the import, or None if only programs' keys are on this machine."""
         config = self._import_target.config
         if self._sender.key is not None or config.security != CURVE:
@@ -270,9 +270,9 @@ class BulkSubmission:
             return
         is_stalled = False
         for number, step in enumerate(self._request_batches):
-            self._send_requests(self._filter_unresolved(step), stops_on_signals)
+            self._send_requests(self._select_unresolved_requests(step), stops_on_signals)
             # A failover can reorder the requests in flight. If a later step overtook one, it could take a planned room.
-            if unresolved := self._filter_unresolved(step):
+            if unresolved := self._select_unresolved_requests(step):
                 is_stalled = any(self._request_batches[number + 1 :]) and all(
                     row.transaction_id in self.results for row in unresolved
                 )
@@ -313,8 +313,8 @@ class BulkSubmission:
     def _withdraw_missing_rows(self) -> bool:
         """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
         with context() as sockets:
-            while self._withdrawals:
-                transaction_id, faculty_id, *_, is_denied = self._withdrawals[0]
+            while self._bookings_to_withdraw:
+                transaction_id, faculty_id, *_, is_denied = self._bookings_to_withdraw[0]
                 if is_denied:
                     principal = self._principal_for_faculty(faculty_id)
                     command = CorrectPlacements(
@@ -330,7 +330,7 @@ class BulkSubmission:
                         return False
                 else:
                     self._release_allocation(transaction_id, faculty_id, ROW_MISSING, sockets)
-                self.withdrawn.add(self._withdrawals.popleft().transaction_id)
+                self.withdrawn.add(self._bookings_to_withdraw.popleft().transaction_id)
         return True
 
     def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
@@ -357,14 +357,14 @@ class BulkSubmission:
     def _replace_allocations(self, stops_on_signals: bool) -> bool:
         """Request each replacement, and then release what it replaces. Return whether all of them have a result."""
         rows = self.preview.rows
-        while self._replacements and not self._should_halt:
-            index, replaced_allocations = self._replacements[0]
+        while self._pending_replacements and not self._should_halt:
+            index, replaced_allocations = self._pending_replacements[0]
             requests = [] if rows[index].seq else [rows[index].wish]
-            self._send_requests(self._filter_unresolved(requests), stops_on_signals)
-            if self._filter_unresolved(requests):
+            self._send_requests(self._select_unresolved_requests(requests), stops_on_signals)
+            if self._select_unresolved_requests(requests):
                 return False
             is_accepted = all(self.results[request.transaction_id].status == ACCEPTED for request in requests)
-            if is_accepted and not self._send_corrections(self._exception_corrections[index]):
+            if is_accepted and not self._send_corrections(self._series_exception_corrections[index]):
                 return False
             for allocation in replaced_allocations:
                 successors = [
@@ -374,8 +374,8 @@ class BulkSubmission:
                 if all(response is not None and response.status == ACCEPTED for response in successors):
                     with context() as sockets:
                         self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
-            self._replacements.popleft()
-        return not self._replacements
+            self._pending_replacements.popleft()
+        return not self._pending_replacements
 
     def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
         request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
@@ -508,7 +508,7 @@ class BulkSubmission:
             self.previewed_results.get(response.transaction_id),
         )
         if response.status == ACCEPTED and request.fit is not None and request.fit.hours:
-            if lacks_hours(request.fit, response.fit):
+            if were_hours_ignored(request.fit, response.fit):
                 self.takes_whole_week = True
             else:
                 self._faculties_supporting_hours.add(faculty_id)

@@ -72,7 +72,7 @@ class _Series(NamedTuple):
     usual_rooms: Rooms
 
 
-def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarEvent]:
+def build_dated_events(term: TermSections, section: CalendarSection) -> list[CalendarEvent]:
     """Return one event for each meeting date. The UID contains the date and the meeting's position within that day."""
     calendar = term.calendar
     assert calendar is not None, "only a term with dates has meeting dates"
@@ -90,13 +90,13 @@ def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarE
     )
 
 
-def weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
+def build_weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
     """Return weekly series from `first` to `last`, which are the term's first and last day if it has no dates.
 
     Meetings at the same time of day form one series, whose UID contains the time at which it was first held. Meetings
     outside the series' usual rooms get their own events. Raises InvalidDates.
     """
-    calendar = term.calendar or _assumed_calendar(first, last)
+    calendar = term.calendar or _calendar_for_undated_term(first, last)
     if term.calendar is not None:
         first, last = max(first, calendar.first), min(last, calendar.last)
     series: dict[TimeOfDay, _Series] = {}
@@ -105,7 +105,7 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
         by_time: defaultdict[TimeOfDay, list[_WeeklyMeeting]] = defaultdict(list)
         for meeting in _weekly_meetings(version, calendar):
             by_time[meeting.time].append(meeting)
-        series = _continue_series(series, by_time, section.id, number)
+        series = _series_for_next_version(series, by_time, section.id, number)
         versions.append(
             [
                 event
@@ -117,7 +117,7 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
 
 
 @lru_cache(maxsize=1)
-def _assumed_calendar(first: date, last: date) -> TermCalendar:
+def _calendar_for_undated_term(first: date, last: date) -> TermCalendar:
     """Return the calendar of a term without dates. A series continues beyond its at most WEEKS_MAX weeks."""
     week_one = TermCalendar(first, first).week_one_start
     return TermCalendar(first, min(last, week_one + timedelta(days=-1, weeks=WEEKS_MAX)))
@@ -148,7 +148,7 @@ def _weeks_with_dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]
     return [(week, first + timedelta(weeks=week.bit_length() - 1)) for week in each_week(weeks)]
 
 
-def _continue_series(
+def _series_for_next_version(
     previous_series: Mapping[TimeOfDay, _Series],
     by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]],
     prefix: str,

@@ -14,7 +14,7 @@ from typing import Any, Final
 from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes, vInt, vRecur, vText
 from icalendar.parser import Contentline
 
-from ops.rooms.services.calendar_events import CalendarEvent, dated_events, weekly_events
+from ops.rooms.services.calendar_events import CalendarEvent, build_dated_events, build_weekly_events
 from ops.rooms.services.calendar_sections import TermSections
 from ops.terminal.output import printable_text
 from ops.terminal.time_zone import local_interval
@@ -46,7 +46,7 @@ def render_feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
 def _all_dated_events(terms: Iterable[TermSections]) -> Iterator[CalendarEvent]:
     for term in terms:
         for section in term.sections:
-            yield from dated_events(term, section)
+            yield from build_dated_events(term, section)
 
 
 def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes:
@@ -54,7 +54,7 @@ def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes
 
     Times have no zone, so daylight saving changes do not shift a series.
     """
-    events = (event for section in term.sections for event in weekly_events(term, section, first, last))
+    events = (event for section in term.sections for event in build_weekly_events(term, section, first, last))
     return _render_icalendar(_EventWriter(in_utc=False).write(events))
 
 

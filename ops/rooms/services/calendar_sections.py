@@ -107,10 +107,10 @@ def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building:
 
 def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
     """Return the sections of a room, building or program in all open terms that have dates."""
-    return tuple(select_sections(history, term, **{kind: name}) for term in feed_terms(history))
+    return tuple(select_sections(history, term, **{kind: name}) for term in terms_shown_in_feeds(history))
 
 
-def feed_terms(history: RequestHistory) -> list[str]:
+def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
     """Return the terms that feeds show: the open ones that have dates."""
     return [
         term_name

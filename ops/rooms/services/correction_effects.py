@@ -94,14 +94,14 @@ def _sections_always_reported(command: BookingCommand) -> set[SectionKey]:
     return searches | {amendment[:2] for amendment in command.amendments}
 
 
-def pin_to_preview(command: CorrectPlacements, preview: DryRun) -> CorrectPlacements:
+def require_previewed_outcome(command: CorrectPlacements, preview: DryRun) -> CorrectPlacements:
     """Return the correction with the results of its dry run, so that the servers apply exactly that or nothing."""
     assert isinstance(preview.answer, TermChangeResult), "a refused correction has no results"
     if command.exact:
         return command
     amended = {amendment[:2] for amendment in command.amendments}
     amendments = tuple(
-        exact_amendment(effect.key, effect.old_requirements, effect.requirements)
+        build_exact_amendment(effect.key, effect.old_requirements, effect.requirements)
         for effect in preview.effects
         if effect.key in amended
     )
@@ -110,7 +110,7 @@ def pin_to_preview(command: CorrectPlacements, preview: DryRun) -> CorrectPlacem
     )
 
 
-def exact_amendment(key: SectionKey, old: Requirements, new: Requirements) -> Amendment:
+def build_exact_amendment(key: SectionKey, old: Requirements, new: Requirements) -> Amendment:
     """Return the amendment from `old` to `new` for an `exact` correction."""
     old_values, values = old._asdict(), new._asdict()
     changed_values = {name: value for name, value in values.items() if value != old_values[name]}

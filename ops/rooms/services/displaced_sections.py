@@ -16,7 +16,7 @@ from projections.rooms.domain.placements import (
     unchanged_meetings,
     whole_meetings,
 )
-from projections.rooms.domain.requested_dates import whole_days
+from projections.rooms.domain.requested_dates import all_day_times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.queries.room_uses import uses_in_other_terms
@@ -48,7 +48,7 @@ class _Reopening:
         self._rooms = term.catalog_at(self._seq).rooms
         parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
         closed_times = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
-        self._unavailable_times = {
+        self._unavailable_times_by_room = {
             room: times - scope if room in parts else times for room, times in closed_times.items()
         }
         released_sections = corrections.query.released_sections if corrections.query else ()
@@ -79,7 +79,7 @@ class _Reopening:
             (history.requester_of(row).faculty_id, history.transaction_id(row)),
             Times.of(history.hours(row)),
         )
-        for room, destination, times, _ in self._moves_back(row, seqs):
+        for room, destination, times, _ in self._build_moves_to_former_rooms(row, seqs):
             assert destination is not None, "a section returns to a room"
             change = PlacementChange(*key, "" if room is None else self._room_ids[room], self._room_ids[destination])
             if times == all_times:
@@ -88,7 +88,7 @@ class _Reopening:
                 periods = meeting_periods(history.hours(row), times)
                 yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)
 
-    def _moves_back(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
+    def _build_moves_to_former_rooms(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
         history = self._history
         remaining_placements = history.placements(row, self._seq)
         for seq in closing_seqs:
@@ -130,7 +130,7 @@ class _Reopening:
         if calendar is None or not (old_requirements.earlier_seats or now.earlier_seats):
             return NEVER if has_outgrown(old_requirements.seats, now.seats) else times
         days = {occurrence.day for occurrence in calendar.occurrences(times)}
-        return times - whole_days(
+        return times - all_day_times(
             (day for day in days if has_outgrown(old_requirements.seats_on(day), now.seats_on(day))), calendar
         )
 
@@ -138,7 +138,7 @@ class _Reopening:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
         hours, parts = self._history.hours(row), self._correction_builder.parts_of(self._room_ids[room])
         lifted_times = union(self._lifted_closures_by_seq[seq].get(part, NEVER) for part in parts)
-        taken_times = union(self._unavailable_times.get(part, NEVER) for part in parts)
+        taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
         blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
         available_times = lost_times - whole_meetings(hours, blocked_times)
         times = available_times & whole_meetings(hours, lifted_times)
@@ -154,4 +154,4 @@ class _Reopening:
 
     def _mark_occupied(self, room: str, times: Times) -> None:
         for part in self._correction_builder.parts_of(room):
-            self._unavailable_times[part] = self._unavailable_times.get(part, NEVER) | times
+            self._unavailable_times_by_room[part] = self._unavailable_times_by_room.get(part, NEVER) | times

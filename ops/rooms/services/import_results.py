@@ -125,7 +125,7 @@ class ImportReport:
         return {kind: len(rows) for kind, rows in self.results_by_kind.items()}
 
     @property
-    def displaced_rows(self) -> Sequence[RowResult]:
+    def rows_losing_named_rooms(self) -> Sequence[RowResult]:
         """The new rows that do not keep the rooms that they name."""
         return [row for row in self.rows if row.room_problem]
 

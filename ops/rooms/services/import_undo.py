@@ -71,13 +71,13 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
     while True:
         plan = _Attempt(start.copy(), imported.term, actors).run(changes)
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.
-        obstacles = _find_broken_replacements(plan)
+        obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
             return plan
         changes = [change._replace(obstacle=obstacles.get(change[:2], change.obstacle)) for change in changes]
 
 
-def _find_broken_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Obstacle | None]:
+def _find_half_undone_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Obstacle | None]:
     """Return obstacles for the planned changes that would undo only one half of a replacement."""
     blocked = {change.request: change for change in plan.left_alone if change.action == UndoAction.REINSTATE}
     replaced_for_good = {request for change in plan.left_alone for request in change.replaces}
@@ -129,15 +129,15 @@ class _Attempt:
                     ]
                     size = BOOKINGS_PER_CORRECTION if action in (UndoAction.DISMISS, UndoAction.REVERSE) else 1
                     for start in range(0, len(own), size):
-                        refused += self._try_changes(own[start : start + size], actor)
+                        refused += self._try_reversing_changes(own[start : start + size], actor)
             if len(refused) == len(pending):
-                refused = self._try_swaps(refused)
+                refused = self._try_reversing_swaps(refused)
             is_stuck, pending = len(refused) == len(pending), refused
             if is_stuck:
                 break
         return UndoPlan(self._steps, left_alone + pending)
 
-    def _try_swaps(self, refused: list[ImportChange]) -> list[ImportChange]:
+    def _try_reversing_swaps(self, refused: list[ImportChange]) -> list[ImportChange]:
         """Reverse together the corrections that need each other's rooms. Return the changes that remain refused."""
         remaining = {change[:2]: change for change in refused}
         for change in refused:
@@ -145,19 +145,19 @@ class _Attempt:
                 continue
             group = _change_with_blockers(change, remaining.values())
             actors = {self._actors_by_faculty[member.faculty_id] for member in group}
-            if group[1:] and len(actors) == 1 and not self._try_in_one_step(group, actors.pop()):
+            if group[1:] and len(actors) == 1 and not self._try_reversing_in_one_step(group, actors.pop()):
                 for member in group:
                     del remaining[member[:2]]
         return list(remaining.values())
 
-    def _try_changes(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
+    def _try_reversing_changes(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
         """Apply changes in one step, or else one by one. Return those that were refused."""
-        refused = self._try_in_one_step(changes, actor)
+        refused = self._try_reversing_in_one_step(changes, actor)
         if refused and len(changes) > 1:
-            return [refusal for change in changes for refusal in self._try_in_one_step([change], actor)]
+            return [refusal for change in changes for refusal in self._try_reversing_in_one_step([change], actor)]
         return refused
 
-    def _try_in_one_step(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
+    def _try_reversing_in_one_step(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
         changes = [change._replace(obstacle=None) for change in changes]
         step = UndoStep(self._build_undo_command(changes, actor), changes)
         refused = step.refused_changes(self._dry_run.execute(step.command))

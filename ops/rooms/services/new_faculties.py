@@ -48,7 +48,7 @@ def plan_new_faculties(
     `used_ids` are the faculties in the log, which keeps the name of one that was removed from the configuration.
     `unknown_names` counts the rows of each unknown name. The names in `confirmed_names` are never treated as typos.
     """
-    names, typos = FacultyResolver(config.faculty_names()).split_unknown(unknown_names, confirmed_names)
+    names, typos = FacultyResolver(config.faculty_names()).find_new_faculties_and_typos(unknown_names, confirmed_names)
     if not names:
         return FacultyOffer(names, typos)
     if error := _why_faculties_cannot_be_added(config, names):

@@ -72,7 +72,7 @@ class TermRequests:
                     self._requests_by_name[name].append(request)
 
     @property
-    def has_shared_names(self) -> bool:
+    def has_names_across_faculties(self) -> bool:
         """Whether two faculties have a section of the same name."""
         return any(
             len({request.faculty_id for request in requests}) > 1 for requests in self._requests_by_name.values()
@@ -127,9 +127,9 @@ class TermRequests:
                     matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
                     matched_keys.add((name, request.number))
 
-        for test in (_was_imported, _is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
+        for test in (_was_imported_from_row, _is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
             assign_matches(test, confirmed=True)
-        for test in (_was_imported, _has_same_values, _has_same_times, _overlaps):
+        for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
         return RowMatches(matched, frozenset(ambiguous))
 
@@ -149,7 +149,9 @@ class TermRequests:
         """
         requirements = row.fit or ANY
         has_own_request = any(
-            candidate.section is None and _has_same_times(row, candidate) and not _may_replace(request, candidate)
+            candidate.section is None
+            and _has_same_times(row, candidate)
+            and not _may_replace_request(request, candidate)
             for candidate in self._candidate_requests(row)
         )
         is_named = bool(requirements.group) and _is_same_activity(requirements, request.current)
@@ -160,19 +162,19 @@ def _section_name_key(row: ImportedRequest) -> str:
     return name_key(section_name(row.program, (row.fit or ANY).group))
 
 
-def _may_replace(later: TermRequest, earlier: TermRequest) -> bool:
+def _may_replace_request(later: TermRequest, earlier: TermRequest) -> bool:
     if later.number < earlier.number:
         return False
     return earlier.origin is None or (later.origin is not None and later.origin.list_name == earlier.origin.list_name)
 
 
-def _was_imported(row: ImportedRequest, request: TermRequest) -> bool:
+def _was_imported_from_row(row: ImportedRequest, request: TermRequest) -> bool:
     """Return whether a request was last imported with a row's values, whatever was changed by hand since."""
     if request.origin is None or row.room_counts != request.counts:
         return False
     values = Origin.of(row.fit or ANY)
     is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
-    return is_same_demand and _request_same_times(values.times, request.origin.times)
+    return is_same_demand and _have_same_requested_times(values.times, request.origin.times)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
@@ -183,7 +185,7 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
     return (row.classrooms, row.labs) == request.counts and any(
         (requirements.seats, requirements.needs) == (version.seats, version.needs)
-        and _request_same_times(requirements, version)
+        and _have_same_requested_times(requirements, version)
         for version in (request.current, request.original)
     )
 
@@ -191,10 +193,10 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
     versions = request.current, request.original, request.origin.times if request.origin else ANY
-    return bool(requirements.hours) and any(_request_same_times(requirements, version) for version in versions)
+    return bool(requirements.hours) and any(_have_same_requested_times(requirements, version) for version in versions)
 
 
-def _request_same_times(first: Requirements, other: Requirements) -> bool:
+def _have_same_requested_times(first: Requirements, other: Requirements) -> bool:
     """Compare the times as requested, without the day of the request or later exceptions.
 
     Older releases rounded dates to weeks, so dates count only if both have them.

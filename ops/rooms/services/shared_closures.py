@@ -22,7 +22,7 @@ class RequiredMove(NamedTuple):
     last: date
 
 
-def moves_before_closing(history: RequestHistory, command: CorrectPlacements) -> list[RequiredMove]:
+def moves_needed_in_other_terms(history: RequestHistory, command: CorrectPlacements) -> list[RequiredMove]:
     """Return the moves that other terms need first. A correction changes only one term, so it cannot include them."""
     term = history.terms.get(command.term)
     if term is None or (calendar := term.calendar_at(history.seq)) is None:

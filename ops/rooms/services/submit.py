@@ -55,14 +55,14 @@ def ask_faculty(
     return reply.res, reply.elapsed_us
 
 
-def lacks_hours(requested_requirements: Requirements | None, grant: Requirements | None) -> bool:
+def were_hours_ignored(requested_requirements: Requirements | None, grant: Requirements | None) -> bool:
     """Return whether the result lacks the requested meeting times, because an older faculty or server ignored them."""
     return bool((requested_requirements or ANY).hours and not (grant or ANY).hours)
 
 
 def ignored_requirements_warning(request: ProgramRequest, reply: Res | Proposal) -> str | None:
     """Return a warning if an older version ignored some of a successful request's requirements, otherwise None."""
-    if lacks_hours(request.fit, reply.fit):
+    if were_hours_ignored(request.fit, reply.fit):
         return FOR_WHOLE_WEEK
     names = ignored_fields(request, reply)
     if not {"seats", "needs", "wishes", "group"}.isdisjoint(names):

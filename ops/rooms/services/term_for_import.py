@@ -33,7 +33,7 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
             configured_calendars(config).get(term), configured_catalog(config), time_zone=configured_zone()
         )
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
-    for row, origin in _current_requests(history, term).items():
+    for row, origin in _requests_for_row_matching(history, term).items():
         parameters = history.parameters_of(row)
         requirements = parameters.fit or ANY
         name = (origin and origin.name) or section_name(history.program_of(row), requirements.group)
@@ -49,14 +49,14 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
     return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
 
 
-def _current_requests(history: RequestHistory, term: str) -> dict[int, Origin | None]:
+def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[int, Origin | None]:
     """Return the requests that a row may stand for, with their origins. They include those that were ended by hand."""
     denials, origins = set(open_denials(history, term)), {}
     for row in range(history.row_count_until(history.terms[term].opened_seq), len(history.result)):
         parameters = history.parameters_of(row)
         if parameters.term != term or parameters.fit is None:
             continue
-        is_ended_by_hand = _ending_reason(history, row) not in (None, *_IMPORT_REASONS)
+        is_ended_by_hand = _release_or_dismissal_reason(history, row) not in (None, *_IMPORT_REASONS)
         if history.result[row] == _CONFIRMED or row in denials or is_ended_by_hand:
             origins[row] = Origin.from_stored(parameters.fit.origin)
     replaced = {seq for origin in origins.values() if origin for seq in origin.replaces}
@@ -67,7 +67,7 @@ def _current_requests(history: RequestHistory, term: str) -> dict[int, Origin | 
     }
 
 
-def _ending_reason(history: RequestHistory, row: int) -> str | None:
+def _release_or_dismissal_reason(history: RequestHistory, row: int) -> str | None:
     """Return why a request was released or its denial dismissed, or None if neither happened."""
     if history.result[row] == _RELEASED:
         return history.release_record(row).reason
@@ -84,11 +84,11 @@ def inherit_denied_row_origin(
     denial, requirements, origin = history.row_of(number), request.fit or ANY, None
     if denial is not None and history.result_of(denial) == DENIED:
         names = section_name(request.program, requirements.group), *requirements.also
-        origin = _origin_of_open_row(history, denial, (request.term, faculty_id, names))
+        origin = _origin_of_unbooked_row(history, denial, (request.term, faculty_id, names))
     return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
 
 
-def _origin_of_open_row(history: RequestHistory, denial: int, section: tuple[object, ...]) -> Origin | None:
+def _origin_of_unbooked_row(history: RequestHistory, denial: int, section: tuple[object, ...]) -> Origin | None:
     """Return None if the denial is another section's, or if its row has left the list or has a booking by now."""
     origin, attempts = None, set[int]()
     for row in range(denial, len(history.result)):  # later imports and attempts may have replaced the denial
@@ -98,7 +98,7 @@ def _origin_of_open_row(history: RequestHistory, denial: int, section: tuple[obj
         own = Origin.from_stored((parameters.fit or ANY).origin)
         if own is None or (row != denial and attempts.isdisjoint(own.replaces)):
             continue
-        if history.result_of(row) == CONFIRMED or _ending_reason(history, row) in _IMPORT_REASONS:
+        if history.result_of(row) == CONFIRMED or _release_or_dismissal_reason(history, row) in _IMPORT_REASONS:
             return None
         origin = own._replace(room_counts=own.room_counts or (parameters.classrooms, parameters.labs))
         attempts.add(history.answered[row])

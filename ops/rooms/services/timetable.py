@@ -82,7 +82,7 @@ def timetable_row(
     }
 
 
-def dated_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:
+def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:
     """Return a meeting on one date as a table row, with the columns of a weekly one after `date` and `term`."""
     section = meeting.section
     return {
@@ -114,7 +114,7 @@ def date_footnotes(
     return footnotes
 
 
-def break_notes(calendar: TermCalendar | None, translate: Translations) -> list[str]:
+def term_break_notes(calendar: TermCalendar | None, translate: Translations) -> list[str]:
     """Name the breaks, during which single bookings may take the place of weekly meetings."""
     if calendar is None or not calendar.breaks:
         return []
@@ -131,7 +131,7 @@ def closure_notes(
     )
 
 
-def unplaced_notes(
+def unplaced_meeting_notes(
     history: RequestHistory, term: str, program: str, translate: Translations, today: date | None = None
 ) -> list[str]:
     """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""

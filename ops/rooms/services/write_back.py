@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, SourceRow, read_source
+from nodes.imports.files.tables import DecodedFile, SourceRow, read_candidate_tables
 from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
@@ -64,7 +64,7 @@ def copy_file_with_rooms(
 
     `describe` translates an import note.
     """
-    source = read_source(data)
+    source = read_candidate_tables(data)
     imported = _parse_as_imported(source, requests, faculties, options)
     results = dict(_skipped_rows(imported, describe))
     matches = requests.match_rows(imported.requests)
@@ -103,7 +103,7 @@ def _parse_as_imported(
         details=TermDetails(requests.calendar, time_zone=configured_zone()),
     )
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
-    if faculty_id == ANY_FACULTY and requests.has_shared_names:
+    if faculty_id == ANY_FACULTY and requests.has_names_across_faculties:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
             if not (with_faculties := read()).unknown_faculties and with_faculties.requests:
                 return read(apart=True) if any(map(requests.is_split, with_faculties.requests)) else with_faculties

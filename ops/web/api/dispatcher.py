@@ -86,7 +86,7 @@ class Dispatcher:
         if error.problem.status == 503 and wants_event_stream(request):
             endpoint, _ = self._cached_find_route(request.method, request.scope["raw_path"])
             if EVENT_STREAM in endpoint.media_types:
-                return error.reconnect_response()
+                return error.to_reconnect_response()
         return error.to_response()
 
     def _parse_parameters(self, method: str, raw_path: bytes, query: bytes) -> Input | None:

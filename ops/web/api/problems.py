@@ -44,7 +44,7 @@ class ApiError(Exception):
     def to_response(self) -> Response:
         return Response(msgspec.json.encode(self.problem), self.problem.status, self._headers, MEDIA_TYPE)
 
-    def reconnect_response(self) -> Response:
+    def to_reconnect_response(self) -> Response:
         """Return a 503 as an event stream that ends at once, since an EventSource gives up on any status but 200."""
         content = f": {self.problem.detail}\nretry: {RETRY_AFTER_S * 1_000}\n\n"
         return Response(content, headers=self._headers, media_type=EVENT_STREAM)

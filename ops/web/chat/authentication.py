@@ -16,7 +16,7 @@ from itsdangerous import BadData, URLSafeTimedSerializer
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.chat.principals import KINDS, PERSONS, USER
 from nodes.keys.principals import Principal, principal
-from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
+from nodes.keys.public_keys import KeysError, allowed_directory, file_name, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
 from ops.cluster.sign_in_codes import create_sign_in_code, redeem_sign_in_code
@@ -33,11 +33,11 @@ class ChatUserSessions:
         self._key_directory: Path = location.config.keys
         self._cluster_directory = location.campus
         self._cookie_signer: URLSafeTimedSerializer = load_cookie_signer(location.campus, "chat")
-        self._fingerprints: dict[Principal, str] = {}
+        self._fingerprints_by_principal: dict[Principal, str] = {}
 
     def list_participants(self) -> Sequence[Principal]:
         """Return all participants except the room announcement bot, sorted by name. Raises OSError."""
-        owners = {owner_of(name, KINDS) for name, _ in allowed_files(self._key_directory)} - {
+        owners = {owner_of(name, KINDS) for name, _ in list_allow_list_files(self._key_directory)} - {
             None,
             Principal(USER, ANNOUNCER),
         }
@@ -60,7 +60,7 @@ class ChatUserSessions:
         owner = _parse_person(redeem_sign_in_code(self._cluster_directory, code, expires=False) or "")
         if owner is None or owner.name != name or not self._has_allowed_key(owner):
             return None
-        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints[owner]])
+        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints_by_principal[owner]])
         assert isinstance(cookie, str)
         return cookie
 
@@ -88,12 +88,14 @@ class ChatUserSessions:
 
     def _has_allowed_key(self, owner: Principal) -> bool:
         """Return whether the person has an allowed key on this machine."""
-        if owner not in self._fingerprints or not self._is_key_allowed(owner, self._fingerprints[owner]):
+        if owner not in self._fingerprints_by_principal or not self._is_key_allowed(
+            owner, self._fingerprints_by_principal[owner]
+        ):
             try:
-                self._fingerprints[owner] = load_secret(self._key_directory, owner).public.fingerprint
+                self._fingerprints_by_principal[owner] = load_secret(self._key_directory, owner).public.fingerprint
             except KeysError:
                 return False
-        return self._is_key_allowed(owner, self._fingerprints[owner])
+        return self._is_key_allowed(owner, self._fingerprints_by_principal[owner])
 
     def _is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
         return (allowed_directory(self._key_directory) / f"{file_name(owner)}.{fingerprint}.toml").exists()

@@ -18,7 +18,7 @@ from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import read_form
 from ops.web.rooms.actions.commands import operator_principal
-from ops.web.rooms.views.downloads import table_download
+from ops.web.rooms.views.downloads import table_download_response
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 
@@ -90,6 +90,6 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
             (person.name, translate(f"chat.roles.{person.kind}"), create_sign_in_link(request, person))
             for person in selected_people
         ]
-        return table_download(translate("chat.people.file"), "links.xlsx", headings, rows)
+        return table_download_response(translate("chat.people.file"), "links.xlsx", headings, rows)
 
     return [Route(PATH, show_landing_page), Route(PATH, create_links, methods=["POST"])]

@@ -18,12 +18,13 @@ class OpenPageLimiter:
 
     def __init__(self) -> None:
         self._open_page_counts = Counter[Principal]()
-        self._closed_at_s: dict[Principal, float] = {}
+        self._last_close_s_by_principal: dict[Principal, float] = {}
 
     def open(self, principal: Principal) -> bool:
         """Count a new page and return True, or return False if it is refused."""
         is_connected = (
-            self._open_page_counts[principal] > 0 or time.monotonic() < self._closed_at_s.get(principal, 0.0) + KEPT_S
+            self._open_page_counts[principal] > 0
+            or time.monotonic() < self._last_close_s_by_principal.get(principal, 0.0) + KEPT_S
         )
         if self._open_page_counts.total() >= PAGES_MAX and not is_connected:
             return False
@@ -33,4 +34,4 @@ class OpenPageLimiter:
     def close(self, principal: Principal) -> None:
         """Record that one of the person's pages has closed."""
         self._open_page_counts[principal] -= 1
-        self._closed_at_s[principal] = time.monotonic()
+        self._last_close_s_by_principal[principal] = time.monotonic()

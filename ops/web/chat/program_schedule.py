@@ -71,7 +71,7 @@ class ProgramScheduleCache:
 
         The same object is returned until the schedule may have changed.
         """
-        self._refresh()
+        self._refresh_if_stale()
         key = group, translate.language
         if key not in self._cached_schedules:
             self._cached_schedules[key] = self._build_schedule(group, translate)
@@ -99,7 +99,7 @@ class ProgramScheduleCache:
         takes_place = today + timedelta(days_ahead) in {occurrence.day for occurrence in dated_times.occurrences()}
         return meeting._replace(weeks=0) if takes_place else None
 
-    def _refresh(self) -> None:
+    def _refresh_if_stale(self) -> None:
         moment = time_zone.now()
         today, minute = moment.date(), 60 * moment.hour + moment.minute
         now = today, minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries

@@ -65,7 +65,7 @@ class RoomAnnouncer:
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, location: ChatLocation) -> None:
         self._follower, self._map_builder, self._chat_location = follower, map_builder, location
-        self._position_file: Path = web_directory(location.campus) / "announced"
+        self._last_announced_seq_file: Path = web_directory(location.campus) / "announced"
         self._task: asyncio.Task[None]
         self._started_us = 0
         self._translation_cache: OrderedDict[str, Mapping[str, str]] = OrderedDict()
@@ -88,8 +88,8 @@ class RoomAnnouncer:
     async def _announce_until_cancelled(self, sockets: Sockets) -> None:
         while not self._follower.freshness().is_live:
             await asyncio.sleep(LOOK_S)
-        announced_seq = self._load_position()
-        await self._warm_translations()
+        announced_seq = self._load_last_announced_seq()
+        await self._fill_translation_cache()
         sender, operator = await self._connect(sockets)
         try:
             while True:
@@ -98,9 +98,9 @@ class RoomAnnouncer:
                     events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
                     for event in reversed([event for event in events if event.seq > announced_seq]):
                         await self._announce(event, sender, operator)
-                        write_file_atomically(self._position_file, str(event.seq))
+                        write_file_atomically(self._last_announced_seq_file, str(event.seq))
                     announced_seq = last_seq
-                    write_file_atomically(self._position_file, str(announced_seq))
+                    write_file_atomically(self._last_announced_seq_file, str(announced_seq))
                 await asyncio.sleep(LOOK_S)
         finally:
             await sender.close()
@@ -117,13 +117,13 @@ class RoomAnnouncer:
                 return User(config, ANNOUNCER, sockets, lambda _: None), RpcClient(config, OPERATOR, sockets)
             await asyncio.sleep(AGAIN_S)
 
-    def _load_position(self) -> int:
+    def _load_last_announced_seq(self) -> int:
         """Return the sequence number of the last announced event.
 
         If it was never saved, events from before this process started count as announced.
         """
         try:
-            return int(self._position_file.read_text())
+            return int(self._last_announced_seq_file.read_text())
         except (FileNotFoundError, ValueError):
             events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
@@ -133,7 +133,7 @@ class RoomAnnouncer:
         for group, text in self._build_and_cache_announcements(event).items():
             await self._post_with_retries(group, text, sender, operator)
 
-    async def _warm_translations(self) -> None:
+    async def _fill_translation_cache(self) -> None:
         """Fill the translation cache by rebuilding the messages of past events."""
         for term in self._map_builder.terms():
             self._cache_translated_line(

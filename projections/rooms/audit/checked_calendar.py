@@ -61,7 +61,7 @@ class CheckedCalendar:
         """Return the whole days from `first` to `last`. An end that is None is open, also beyond the term."""
         start = 0 if first is None else (first - self.week_one).days
         end = 7 * WEEKS if last is None else (last - self.week_one).days + 1
-        return _whole_days(self.week_one.weekday(), max(start, 0), min(end, 7 * WEEKS))
+        return _times_of_day_range(self.week_one.weekday(), max(start, 0), min(end, 7 * WEEKS))
 
     def meeting(self, day: date, start: int, end: int) -> int:
         """Return the times of a meeting on a day of the term, given in minutes since midnight."""
@@ -87,6 +87,6 @@ class CheckedCalendar:
 
 
 @lru_cache(maxsize=1_024)
-def _whole_days(first_weekday: int, start: int, end: int) -> int:
+def _times_of_day_range(first_weekday: int, start: int, end: int) -> int:
     """Return the days from `start` to before `end`, counted from the beginning of week 1."""
     return sum(_WHOLE_DAY << day // 7 * WEEK + (first_weekday + day) % 7 * DAY for day in range(start, end))

@@ -38,11 +38,11 @@ class CheckedDirectory:
         self._revoked_ids: set[str] = set()
         self._revoked_keys: set[tuple[str, str]] = set()
         self._faculty_ids: set[int] = set()
-        self._latest_imports: dict[tuple[str, int], str] = {}
+        self._latest_import_ids: dict[tuple[str, int], str] = {}
         self._superseded_import_ids: set[str] = set()
         self._program_ids: set[tuple[int, int]] = set()
         self._program_names: set[tuple[int, str]] = set()
-        self._aliases: set[tuple[int, int]] = set()
+        self._program_alias_ids: set[tuple[int, int]] = set()
 
     def check(self, entry: LogEntry, record: events.Record, now_us: int) -> None:
         """Check an event of the rooms application. `entry` has its version and body as they were logged."""
@@ -121,9 +121,9 @@ class CheckedDirectory:
                 self._start_import(record)
             case directory.ProgramAliased():
                 alias = record.faculty_id, record.alias
-                if alias in self._aliases or (record.faculty_id, record.program_id) not in self._program_ids:
+                if alias in self._program_alias_ids or (record.faculty_id, record.program_id) not in self._program_ids:
                     self._report_violation("program", f"the alias {record.alias} is repeated or refers to no program")
-                self._aliases.add(alias)
+                self._program_alias_ids.add(alias)
 
     def _create_grant(self, grant: Grant, now_us: int) -> None:
         earlier = self._grants.get(grant.id)
@@ -151,15 +151,15 @@ class CheckedDirectory:
         if record.import_id in self._superseded_import_ids:
             self._report_violation("import", f"the superseded import {record.import_id} starts again")
         scopes = [(record.term, faculty_id) for faculty_id in record.faculty_ids]
-        earlier_ids = {self._latest_imports[scope] for scope in scopes if scope in self._latest_imports}
+        earlier_ids = {self._latest_import_ids[scope] for scope in scopes if scope in self._latest_import_ids}
         self._superseded_import_ids |= earlier_ids - {record.import_id}
-        self._latest_imports.update(dict.fromkeys(scopes, record.import_id))
+        self._latest_import_ids.update(dict.fromkeys(scopes, record.import_id))
 
     def _register_program(self, record: events.ProgramRegistered) -> None:
         program, name = (record.faculty_id, record.program_id), (record.faculty_id, record.program)
         if program in self._program_ids:
             return  # the program only uses another name from now on
-        if self._is_active and (name in self._program_names or program in self._aliases):
+        if self._is_active and (name in self._program_names or program in self._program_alias_ids):
             self._report_violation(
                 "program", f"{record.program} of faculty {record.faculty_id} gets a second id, or an alias's"
             )

@@ -183,7 +183,7 @@ class _Term:
         """Return whether a room that others use at some hours is free at the allocation's hours."""
         return bool(allocation.slots and room in self.shared) and not any(map(allocation.overlaps, self.shared[room]))
 
-    def free_rooms_of(self, transaction: Transaction, allocation: _Allocation) -> None:
+    def release_allocation_rooms(self, transaction: Transaction, allocation: _Allocation) -> None:
         """Free an allocation's rooms. A room that is allocated by the hour is free when its last allocation ends."""
         if self.dated is not None:
             del self.dated.bookings[transaction]
@@ -302,7 +302,7 @@ class RoomsChecker:
             return
         match record:
             case events.CatalogAdopted():
-                self._catalogs[record.catalog_id] = _catalog_of(record)
+                self._catalogs[record.catalog_id] = _build_catalog_from_event(record)
             case events.TermOpened():
                 self._open_term(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, record.term))
@@ -386,7 +386,7 @@ class RoomsChecker:
                 tuple(room for room in as_labs if not self._is_lab(term, room)),
                 term.confirmed[transaction].deadline_us,
             )
-            self._occupy(term, transaction, allocation)
+            self._occupy_rooms(term, transaction, allocation)
             term.confirmed.put(transaction, allocation)
 
     def _open_term(self, event: events.TermOpened) -> None:
@@ -417,7 +417,7 @@ class RoomsChecker:
                     )
             allocation.rename(names)
             term.free.difference_update(allocation.single_rooms())
-        self._check_conservation(term)
+        self._check_rooms_conserved(term)
 
     def _apply_correction(self, correction: events.Corrected) -> None:
         """Apply a correction: free all rooms of the affected allocations, then assign their new rooms."""
@@ -428,7 +428,7 @@ class RoomsChecker:
             moves = moves_by_transaction.setdefault((faculty_id, transaction_id_of(request_id)), {})
             moves[order[position]] = None if destination is None else order[destination]
         for transaction in moves_by_transaction:
-            term.free_rooms_of(transaction, term.confirmed[transaction])
+            term.release_allocation_rooms(transaction, term.confirmed[transaction])
         reopened_rooms, closed_rooms = (
             {part for position in positions for part in parts.get(order[position], (order[position],))}
             for positions in (correction.reopened, correction.closed)
@@ -459,9 +459,9 @@ class RoomsChecker:
                 request=previous.request,
                 granted=previous.granted,
             )
-            self._occupy(term, transaction, allocation)
+            self._occupy_rooms(term, transaction, allocation)
             term.confirmed.put(transaction, allocation)
-        self._check_conservation(term)
+        self._check_rooms_conserved(term)
 
     def _changes_by_id(self, correction: events.Corrected) -> tuple[Any, ...]:
         order = self._terms[correction.number].rooms.order
@@ -514,7 +514,7 @@ class RoomsChecker:
             self._has_dated_events |= entry.version > 1
             self._apply_release(term, transaction, record, batch)
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
-            self._check_conservation(term)
+            self._check_rooms_conserved(term)
 
     def _check_dated_request(
         self, term: _Term, transaction: Transaction, record: events.Reserved | events.Denied
@@ -547,7 +547,7 @@ class RoomsChecker:
         if released_event.since or released_event.at is not None:
             self._dated_occupancy(term).release_from(transaction, released_event)
         else:
-            term.free_rooms_of(transaction, term.confirmed[transaction])
+            term.release_allocation_rooms(transaction, term.confirmed[transaction])
         term.confirmed.take(transaction)
         self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
 
@@ -586,7 +586,7 @@ class RoomsChecker:
             request,
             len(rooms),
         )
-        self._occupy(term, transaction, allocation)
+        self._occupy_rooms(term, transaction, allocation)
         if term.dated is not None:
             term.dated.add(transaction, allocation.booking())
         classrooms, labs = labs_from, len(positions) - labs_from
@@ -611,7 +611,7 @@ class RoomsChecker:
                     )
         term.held.put(transaction, allocation)
 
-    def _occupy(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
+    def _occupy_rooms(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
         """Assign an allocation its rooms, which must be free. A joined room occupies each of its parts."""
         parts, labs, free_mask = term.rooms.parts, term.rooms.labs, term.free
         for rooms, single_rooms, as_labs in (
@@ -648,7 +648,7 @@ class RoomsChecker:
                 "expiry", f"{format_transaction(transaction)} is {kind.__name__} {timing} its deadline"
             )
         if kind is not events.Confirmed:
-            term.free_rooms_of(transaction, allocation)
+            term.release_allocation_rooms(transaction, allocation)
             self._remember_for_receipt(batch, ReceiptMatchKey(kind.__name__, transaction))
             return
         term.confirmed.put(transaction, allocation)
@@ -662,7 +662,7 @@ class RoomsChecker:
             self._report_violation("one-outcome", f"{format_transaction(transaction)} has a second final result")
         term.ended.add(transaction)
 
-    def _check_conservation(self, term: _Term) -> None:
+    def _check_rooms_conserved(self, term: _Term) -> None:
         if term.dated is not None:
             return  # it keeps no set of free rooms that could disagree with the allocations
         held_rooms, confirmed_rooms, labs = term.held, term.confirmed, len(term.rooms.labs)
@@ -735,7 +735,7 @@ def _with_current_names(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple
     )
 
 
-def _catalog_of(event: events.CatalogAdopted) -> _CheckerCatalog:
+def _build_catalog_from_event(event: events.CatalogAdopted) -> _CheckerCatalog:
     """Build the checker's catalog from a CatalogAdopted event, resolving indexes into its string table (`words`)."""
     order = [row[0] for row in event.rooms]
     kinds, parts = {row[0]: row[1] for row in event.rooms}, {}

@@ -108,7 +108,7 @@ class DatedOccupancy:
             self._report_violation("calendar", f"the dates {first} to {last} and their breaks do not form a calendar")
             return
         moves_week_one = self.calendar is not None and self.calendar.week_one != calendar.week_one
-        if moves_week_one and self._has_limited_corrections():
+        if moves_week_one and self._has_date_limited_corrections():
             self._report_violation("calendar", "week 1 is moved although there are limited corrections")
         if keeps_dates:
             for transaction, booking in self.bookings.items():
@@ -127,7 +127,7 @@ class DatedOccupancy:
         if problem is not None:
             self._report_violation(rule, f"{format_transaction(transaction)} {problem}")
 
-    def _has_limited_corrections(self) -> bool:
+    def _has_date_limited_corrections(self) -> bool:
         is_split = any(times != booking.times for booking in self.bookings.values() for times in booking.rooms.values())
         return is_split or any(times not in (0, EVERYTHING) for times in self._closed_times.values())
 

@@ -28,7 +28,7 @@ def collisions_between(terms: Mapping[str, DatedOccupancy]) -> Iterator[str]:
         if calendar.last < other_calendar.first or other_calendar.last < calendar.first:
             continue
         for room, uses in sorted(uses_of(name).items()):
-            for other_room in _same_rooms(room, terms[name], terms[other_name]):
+            for other_room in _room_ids_in_other_term(room, terms[name], terms[other_name]):
                 other_uses = uses_of(other_name).get(other_room, {})
                 all_times, all_other_times = (reduce(or_, times.values(), 0) for times in (uses, other_uses))
                 if not _first_common_day(all_times, calendar, all_other_times, other_calendar):
@@ -42,7 +42,7 @@ def collisions_between(terms: Mapping[str, DatedOccupancy]) -> Iterator[str]:
                         )
 
 
-def _same_rooms(room: str, term: DatedOccupancy, other: DatedOccupancy) -> list[str]:
+def _room_ids_in_other_term(room: str, term: DatedOccupancy, other: DatedOccupancy) -> list[str]:
     """Return the ids that another term may have for a single room. A joined room may be a single one there."""
     joined_rooms = (joined for joined, parts in term.parts.items() if room in parts and joined not in other.parts)
     return [*other.parts.get(room, (room,)), *joined_rooms]

@@ -27,7 +27,7 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     The original request keeps its result (requirement A10). A repeated release gets the first reply, even with a
     different reason or day. `today` is the primary's date, if it is known.
     """
-    field = _bad_release_field(command)
+    field = _find_bad_release_field(command)
     if field is not None:
         return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
@@ -50,13 +50,15 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     released_event = events.Released(command.faculty_id, command.reason)
     if command.since or command.first or command.by_import:
         try:
-            released_event = _dated_release(state.term_by_number(outcome.term), outcome, command, today)
+            released_event = _build_dated_release_event(state.term_by_number(outcome.term), outcome, command, today)
         except InvalidDates as error:
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
     return Accepted((event_of(released_event, command.actor, request_id),), reply)
 
 
-def _dated_release(term: Term, outcome: TransactionOutcome, command: Release, today: date | None) -> events.Released:
+def _build_dated_release_event(
+    term: Term, outcome: TransactionOutcome, command: Release, today: date | None
+) -> events.Released:
     """Return the event of a release that leaves earlier meetings alone, if there were any. Raises InvalidDates."""
     released_event = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
     scope = date_scope(term.calendar, command.since, command.first, since_minute=command.since_minute)
@@ -113,7 +115,7 @@ def _term_closed_result(term: str, closure: ClosedTermTotals) -> TermResult:
     )
 
 
-def _bad_release_field(command: Release) -> str | None:
+def _find_bad_release_field(command: Release) -> str | None:
     if not 0 <= command.faculty_id <= ID_MAX:
         return "faculty_id"
     if not command.transaction_id or not is_text(command.transaction_id):

@@ -15,6 +15,7 @@ from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requested_dates import (
+    all_day_times,
     day_in_term,
     regular_meetings,
     resolve_dates,
@@ -24,12 +25,11 @@ from projections.rooms.domain.requested_dates import (
     stated_range,
     week_numbering_calendar,
     weekly_summary,
-    whole_days,
     with_schedule,
     without_meetings,
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
-from projections.rooms.domain.series import Series, dated_span_of, days_within, occurrence_of
+from projections.rooms.domain.series import Series, dated_span_of, occurrence_of, whole_days_within
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
     Occurrence,
@@ -115,7 +115,7 @@ def _series_of(requirements: Requirements, term_calendar: TermCalendar | None) -
 
 def _with_series(stated: Requirements, series: Series) -> Requirements:
     """Return requirements with the schedule of `series`. `stated` has its first day, last day and weeks."""
-    spans, dates = series.expand(), series.irregular_meetings
+    spans, dates = series.to_schedule(), series.irregular_meetings
     if not spans:
         raise InvalidDates(f"there would be no meeting{stated.times_suffix}")
     if series.skips_breaks or not dates:
@@ -132,7 +132,7 @@ def _with_series(stated: Requirements, series: Series) -> Requirements:
     else:
         # Outside a series, `dates` must list all meetings.
         series = series.as_dates() if series.pattern else series
-        spans = series.expand()
+        spans = series.to_schedule()
         hours, weeks = weekly_summary(spans)
         dates_listed = tuple(map(dated_span_of, series.irregular_meetings))
         new = _without_dates(stated)._replace(hours=hours, weeks=weeks, dates=dates_listed)
@@ -173,7 +173,7 @@ def _with_replaced_meetings(
     moved = series.moved_meetings
     originals = {meeting: moved.get(meeting, meeting) for meeting in removed}
     stated, series = _without_meetings_in(old, series, scope)
-    return _with_series(stated, series.with_replacements(originals, map(occurrence_of, dates)))
+    return _with_series(stated, series.with_replacement_meetings(originals, map(occurrence_of, dates)))
 
 
 def _without_meetings_in(stated: Requirements, series: Series, scope: DateScope) -> tuple[Requirements, Series]:
@@ -226,12 +226,12 @@ def _with_changed_series(
         range_fields["weeks"] = values.get("weeks", old.weeks)
     if range_fields and amendment.weeks is None and "weeks" not in range_fields:
         old = _without_spanning_weeks(old, calendar)
-    target = _stated_series(old, amendment, range_fields)
+    target = _stated_series_values(old, amendment, range_fields)
     stated_range(target.first, target.last, calendar)
     if amendment.hours:
         series = series.with_hours(amendment.hours, scope.times)
     if range_fields:
-        series = _with_range(series, old, target, range_fields, scope)
+        series = _with_date_range(series, old, target, range_fields, scope)
     return _with_series(target, _with_rule_for_breaks(series, target, scope))
 
 
@@ -245,12 +245,12 @@ def _with_replaced_times(
     """Replace all times of a request that has no series to edit: it has no calendar, or is or will be for all week."""
     if scope.times != ALWAYS:
         raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
-    target = _stated_series(old, amendment, range_fields)
+    target = _stated_series_values(old, amendment, range_fields)
     target = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
     return resolve_dates(target._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
 
 
-def _stated_series(old: Requirements, amendment: Amendment, range_fields: dict[str, Any]) -> Requirements:
+def _stated_series_values(old: Requirements, amendment: Amendment, range_fields: dict[str, Any]) -> Requirements:
     """Return the values that an amendment states. New weeks replace an earlier first and last day."""
     target, is_series = old, is_weekly(old.times)
     if "weeks" in range_fields:
@@ -264,7 +264,7 @@ def _stated_series(old: Requirements, amendment: Amendment, range_fields: dict[s
     return target._replace(**range_fields, hours=hours, skips_breaks=is_series, cancelled=())
 
 
-def _with_range(
+def _with_date_range(
     series: Series, old: Requirements, target: Requirements, range_fields: dict[str, Any], scope: DateScope
 ) -> Series:
     """Apply new weeks, or a new first or last day."""
@@ -277,8 +277,8 @@ def _with_range(
         added_days = new_days - series_days(old._replace(cancelled=()), calendar)
     # A start that the user states is booked as given, even if it is over.
     if not (scope.is_default and (range_fields.get("weeks") or range_fields.get("first"))):
-        added_days &= days_within(scope.times)
-    return series.without_days(scope.times - kept_days).with_days(added_days)
+        added_days &= whole_days_within(scope.times)
+    return series.without_days(scope.times - kept_days).with_days_added(added_days)
 
 
 def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope) -> Series:
@@ -304,7 +304,7 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
     if series.pattern and scope.first != scope.last:
         days &= series.days
     elif scope.last is None:
-        days &= whole_days(old_days, series.calendar)
+        days &= all_day_times(old_days, series.calendar)
     spans = spans_outside(spans_of(hours), ALWAYS - days)
     meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):

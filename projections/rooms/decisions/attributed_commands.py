@@ -41,7 +41,7 @@ def decide_attributed(
         return decide(command, now_us)
     if attribution.grant_id:
         grant = directory.grants.get(attribution.grant_id)
-        if grant is None or not _is_usable(grant, now_us):
+        if grant is None or not _is_grant_usable(grant, now_us):
             return _refusal(command, INVALID_GRANT, "the link or token is unknown, expired or revoked; get a new one")
         if not _is_within_scope(grant, attribution.role, command):
             return _refusal(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
@@ -55,7 +55,7 @@ def decide_attributed(
     return replace(decision, events=[with_attribution(event, attribution) for event in decision.events])
 
 
-def _is_usable(grant: Grant, now_us: int) -> bool:
+def _is_grant_usable(grant: Grant, now_us: int) -> bool:
     """Return whether a grant may write. Feeds and tokens whose keys were all revoked have no scope."""
     is_unused_link = grant.kind == LINK and not grant.redeemed_us
     return bool(grant.scope) and not is_unused_link and not grant.is_expired(now_us)

@@ -136,7 +136,7 @@ class _Correction:
         self._requested_changes = RequestedChanges(state, term, self._command)
 
     def build_event(self) -> events.Corrected:
-        requested_changes, event = self._requested_changes, self._closure_event()
+        requested_changes, event = self._requested_changes, self._build_closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
         free_rooms = self._occupancy_without_affected(closures)
         self._keep_rooms(free_rooms)
@@ -162,7 +162,7 @@ class _Correction:
             if section.fit != section.stored.fit
         )
         event = event._replace(
-            changes=tuple(self._stored_moves()), amendments=amendments, dismissed=self._dismissed_denials()
+            changes=tuple(self._moves_in_stored_form()), amendments=amendments, dismissed=self._dismissed_denials()
         )
         if len(msgpack.packb(event)) > ENTRY_BYTES_MAX:
             raise CorrectionRefused(
@@ -182,7 +182,7 @@ class _Correction:
             keys[key] = None
         return tuple(keys)
 
-    def _closure_event(self) -> events.Corrected:
+    def _build_closure_event(self) -> events.Corrected:
         """Return the event without changes and amendments, listing only rooms whose closure changes."""
         catalog, command, scope = self._catalog, self._command, self._requested_changes.scope
         rooms_to_close, rooms_to_reopen = (
@@ -199,7 +199,7 @@ class _Correction:
         ):
             raise CorrectionRefused(commands.BAD_FIELD, "cannot both close (cierra) and reopen (abre) the same room")
 
-        self._check_boundaries(
+        self._check_time_boundary_limit(
             [*((room, scope) for room in (*rooms_to_close, *rooms_to_reopen)), *map(_closure_times, room_closures)]
         )
 
@@ -233,7 +233,7 @@ class _Correction:
             return tuple(Period(*period) for period in periods)
         return scope.periods()
 
-    def _check_boundaries(self, closures: Iterable[tuple[int, Times]]) -> None:
+    def _check_time_boundary_limit(self, closures: Iterable[tuple[int, Times]]) -> None:
         boundaries = defaultdict[int, set[int]](set)
         for position, times in closures:
             for room in positions_in(self._catalog.bits[position]) if times != ALWAYS else ():
@@ -317,7 +317,7 @@ class _Correction:
             old_times, section.stored.hours
         )
 
-    def _stored_moves(self) -> Iterator[events.Moved | events.PlacementMoved]:
+    def _moves_in_stored_form(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
         times_by_move: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
         for step in self._requested_changes.steps:
@@ -326,7 +326,7 @@ class _Correction:
                     key = step.section, room, destination, as_lab and room is None
                     times_by_move[key] = times_by_move.get(key, NEVER) | times
         for (section, room, destination, as_lab), times in times_by_move.items():
-            if self._needs_own_times(section, Move(room, destination, times)):
+            if self._move_needs_explicit_times(section, Move(room, destination, times)):
                 yield from (
                     events.PlacementMoved(*section.key, room, destination, *period, as_lab)
                     for period in meeting_periods(section.fit.times, times)
@@ -336,7 +336,7 @@ class _Correction:
             else:
                 yield events.Moved(*section.key, room, destination)
 
-    def _needs_own_times(self, section: AffectedAllocation, move: Move) -> bool:
+    def _move_needs_explicit_times(self, section: AffectedAllocation, move: Move) -> bool:
         """Return whether a move cannot be stated without times, both in the log and when a page sends it back."""
         room, destination, times, _ = move
         hours, scopes = section.fit.times, {self._requested_changes.scope, section.scope}
@@ -360,11 +360,11 @@ class _Correction:
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
                 self._take_room(free_rooms, room, times, section.fit.times)
                 if self._term.neighbors:
-                    self._check_other_terms(
+                    self._check_free_in_other_terms(
                         room, self._newly_used_times(free_rooms, section, room, times), is_closure=False
                     )
         for room, times in closures.items() if self._term.neighbors else ():
-            self._check_other_terms(
+            self._check_free_in_other_terms(
                 room, free_rooms.effective_times(times - self._term.closed_times(room), ()), is_closure=True
             )
 
@@ -382,13 +382,13 @@ class _Correction:
                 message = f"the meeting of {name} on {day} would change, although it is before the correction's dates"
                 raise CorrectionRefused(commands.OVERTAKEN if self._command.exact else commands.BAD_FIELD, message)
 
-    def _check_other_terms(self, position: int, new_times: Times, *, is_closure: bool) -> None:
+    def _check_free_in_other_terms(self, position: int, new_times: Times, *, is_closure: bool) -> None:
         """Refuse the correction if an overlapping term uses a room at times that are new for this term."""
         calendar, rooms = self._term.calendar, self._catalog.bits[position]
         if calendar is None or not rooms & self._term.taken_by_other_terms(new_times):
             return
         room = self._catalog.ids[position]
-        for user in chain(*(self._users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
+        for user in chain(*(self._room_users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
             if user.times.overlaps(new_times) and (user.transaction or not is_closure):
                 day = str(calendar.occurrences(user.times & new_times)[0].day)
                 program = truncate_reason(section_name(self._state, user.transaction)) if user.transaction else ""
@@ -400,7 +400,7 @@ class _Correction:
                 )
 
     @cached_property
-    def _users_in_other_terms(self) -> dict[int, list[RoomUser]]:
+    def _room_users_in_other_terms(self) -> dict[int, list[RoomUser]]:
         assert self._term.calendar is not None
         return users_in_other_terms(self._state, self._term, self._term.calendar)
 

@@ -26,13 +26,13 @@ class _InvalidChange(Exception):
     """A change is refused. The arguments are the result's code and reason."""
 
 
-def change_directory(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
+def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
     if not state.directory.is_active and not isinstance(command.change, events.DirectoryActivated):
         return ReadResult(not_activated_result(transaction_id))
     try:
-        record = _event_for(state, quotas, command.change, now_us)
+        record = _build_change_event(state, quotas, command.change, now_us)
     except _InvalidChange as error:
         code, reason = error.args
         if code == commands.LIMIT_REACHED:
@@ -44,7 +44,7 @@ def change_directory(state: WriteModel, quotas: Quotas, command: ChangeDirectory
     return Accepted((event_of(record, command.actor, request_id_of(transaction_id)),), success)
 
 
-def _event_for(
+def _build_change_event(
     state: WriteModel, quotas: Quotas, change: events.DirectoryChange, now_us: int
 ) -> events.DirectoryChange | None:
     """Return the event to log, or None if the change is already in effect. Raises _InvalidChange."""
@@ -63,10 +63,10 @@ def _event_for(
         case events.FacultiesAdded():
             return _add_faculties(state, quotas, change)
         case events.CurrentTermChosen():
-            _require_not_closed(state, change.term)
+            _require_term_not_closed(state, change.term)
             return None if change.term == directory.current_term else change
         case events.ImportStarted():
-            _require_not_closed(state, change.term)
+            _require_term_not_closed(state, change.term)
             return _start_import(directory, change)
 
 
@@ -134,7 +134,7 @@ def _add_faculties(state: WriteModel, quotas: Quotas, change: events.FacultiesAd
     return events.FacultiesAdded(tuple(added.items())) if added else None
 
 
-def _require_not_closed(state: WriteModel, term: str) -> None:
+def _require_term_not_closed(state: WriteModel, term: str) -> None:
     if term in state.closed_terms:
         raise _InvalidChange(commands.TERM_CLOSED, term_reason("the term (semester)", term, "is closed"))
 

@@ -187,7 +187,7 @@ def find_bad_field(command: Reserve) -> str | None:
 
 def bad_requirements_field(requirements: Requirements) -> str | None:
     """Return the wire-format name of the first invalid field of a request's requirements, or None."""
-    if requirements.has_extended_fields and (field := _bad_extended_field(requirements)):
+    if requirements.has_extended_fields and (field := _find_bad_extended_field(requirements)):
         return field
     if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
@@ -203,7 +203,7 @@ def bad_requirements_field(requirements: Requirements) -> str | None:
     return None if not requirements.group or is_name(requirements.group) else "grupo"
 
 
-def _bad_extended_field(requirements: Requirements) -> str | None:
+def _find_bad_extended_field(requirements: Requirements) -> str | None:
     for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=False):
         if value and name in _LATER_FIELD_CHECKS and not _LATER_FIELD_CHECKS[name](value):
             return name_on_wire(name)
@@ -218,7 +218,7 @@ def _is_date(text: str) -> bool:
         return False
 
 
-def _are_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
+def _are_valid_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
     names = [name for name, _ in pairs]
     if len(pairs) > count_max or names != sorted(set(names)) or not all(map(is_name, names)):
         return False
@@ -228,8 +228,8 @@ def _are_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
         return False
 
 
-def _are_details(details: NamedTexts) -> bool:
-    return _are_named_texts(details, DETAILS_MAX, DETAILS_BYTES_MAX) and all(is_name(text) for _, text in details)
+def _are_valid_details(details: NamedTexts) -> bool:
+    return _are_valid_named_texts(details, DETAILS_MAX, DETAILS_BYTES_MAX) and all(is_name(text) for _, text in details)
 
 
 def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
@@ -242,7 +242,7 @@ def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
     )
 
 
-def _is_schedule(schedule: Sequence[Span]) -> bool:
+def _is_valid_schedule(schedule: Sequence[Span]) -> bool:
     times = [(start, end) for start, end, _ in schedule]
     if len(times) > SCHEDULE_MAX or times != sorted(set(times)) or not all(map(are_valid_hours, times)):
         return False
@@ -251,26 +251,26 @@ def _is_schedule(schedule: Sequence[Span]) -> bool:
     return all(0 < weeks <= ALL_WEEKS for _, _, weeks in schedule) and overlapping_meeting(schedule) is None
 
 
-def _are_days(days: Sequence[str]) -> bool:
+def _are_valid_days(days: Sequence[str]) -> bool:
     return len(days) <= WEEKS_MAX * len(DAYS) and list(days) == sorted(set(days)) and all(map(_is_date, days))
 
 
-def _are_earlier_seats(steps: Sequence[tuple[str, int]]) -> bool:
-    return _are_days([day for day, _ in steps]) and all(0 <= seats <= SEATS_MAX for _, seats in steps)
+def _is_valid_enrollment_history(steps: Sequence[tuple[str, int]]) -> bool:
+    return _are_valid_days([day for day, _ in steps]) and all(0 <= seats <= SEATS_MAX for _, seats in steps)
 
 
 _LATER_FIELDS: Final = Requirements._fields[FLAT_FIELDS:]
 _LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
-    "details": _are_details,
-    "schedule": _is_schedule,
+    "details": _are_valid_details,
+    "schedule": _is_valid_schedule,
     "since": _is_date,
     "first": _is_date,
     "last": _is_date,
     "dates": are_dated_spans,
     "term_start": _is_date,
-    "cancelled": _are_days,
-    "earlier_seats": _are_earlier_seats,
-    "origin": partial(_are_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
+    "cancelled": _are_valid_days,
+    "earlier_seats": _is_valid_enrollment_history,
+    "origin": partial(_are_valid_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
     "name": is_name,
-    "series": partial(_are_named_texts, count_max=SERIES_PARTS_MAX, bytes_max=SERIES_BYTES_MAX),
+    "series": partial(_are_valid_named_texts, count_max=SERIES_PARTS_MAX, bytes_max=SERIES_BYTES_MAX),
 }

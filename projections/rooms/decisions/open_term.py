@@ -99,7 +99,9 @@ def _replace_room_list(
             event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
             for allocation, _ in affected_allocations
         ]
-        if (sample_refusal := _sample_refusal(state, term, affected_allocations, release_events)) is not None:
+        if (
+            sample_refusal := _sample_rooms_in_use_reason(state, term, affected_allocations, release_events)
+        ) is not None:
             return Refused(Result(transaction_id, commands.UNAVAILABLE, *sample_refusal))
     elif affected_allocations:
         reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
@@ -168,7 +170,7 @@ def _room_in_use_reason(
     return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
 
 
-def _sample_refusal(
+def _sample_rooms_in_use_reason(
     state: WriteModel,
     term: Term,
     affected_allocations: Sequence[tuple[CurrentAllocation, int]],

@@ -83,8 +83,8 @@ def why_no_room_fits(catalog: Catalog, classrooms: int, labs: int, fit: Requirem
             return _unknown_label_reason(catalog, label)
     suitable_rooms = rooms_suitable_for(catalog, fit)
     if classrooms and not suitable_rooms & ~index.labs:
-        return _nearest_match_reason(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit)
-    return _nearest_match_reason(catalog, LAB, index.everywhere.rooms, fit) if labs and not suitable_rooms else None
+        return _unmet_requirement_reason(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit)
+    return _unmet_requirement_reason(catalog, LAB, index.everywhere.rooms, fit) if labs and not suitable_rooms else None
 
 
 def _unknown_label_reason(catalog: Catalog, label: str) -> str:
@@ -98,7 +98,7 @@ def _unknown_label_reason(catalog: Catalog, label: str) -> str:
     return DetailedReason.of(text, ReasonCode.UNKNOWN_LABEL, values)
 
 
-def _nearest_match_reason(catalog: Catalog, kind: str, room_mask: int, requirements: Requirements) -> str:
+def _unmet_requirement_reason(catalog: Catalog, kind: str, room_mask: int, requirements: Requirements) -> str:
     labelled_rooms = rooms_suitable_for(catalog, requirements._replace(seats=0)) & room_mask
     if not labelled_rooms:
         return truncate_reason(f"no {kind} has {requirements._replace(seats=0)}")

@@ -32,8 +32,8 @@ class ReplacementSearch:
     def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool) -> None:
         self._catalog, self._scratch_occupancy, self._may_split_rooms = catalog, scratch, may_split
         self._date_search_count = 0
-        self._steps = [step for step in steps if step.is_open]
-        vacated_rooms = (step.move.room for step in self._steps if not step.section.is_amended)
+        self._unresolved_steps = [step for step in steps if step.is_open]
+        vacated_rooms = (step.move.room for step in self._unresolved_steps if not step.section.is_amended)
         self._excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
 
     def run(self) -> list[Step]:
@@ -42,7 +42,7 @@ class ReplacementSearch:
         Return the steps that found no room for some meeting. Their result moves those meetings to None.
         """
         failed_steps = []
-        for step in sorted(self._steps, key=self._search_order):
+        for step in sorted(self._unresolved_steps, key=self._step_sort_key):
             if step.is_optional:
                 self._move_to_larger_room(step)
                 continue
@@ -51,7 +51,7 @@ class ReplacementSearch:
                 failed_steps.append(step)
         return failed_steps
 
-    def _search_order(self, step: Step) -> tuple[bool, int]:
+    def _step_sort_key(self, step: Step) -> tuple[bool, int]:
         candidates = available_rooms(
             self._catalog, self._free_rooms(step, step.move.times), replacement_requirements(self._catalog, step)
         )

@@ -19,7 +19,9 @@ ASSIGNED_IDS: Final = range(1_000_000_000, 1_002_000_000)
 """The program ids that the primary assigns. A faculty that sends one of them gets it only for the same name."""
 
 
-def resolve_request(state: WriteModel, command: Reserve, first: Reserved | TransactionOutcome | None) -> Reserve:
+def resolve_term_and_program(
+    state: WriteModel, command: Reserve, first: Reserved | TransactionOutcome | None
+) -> Reserve:
     """Return the request with the term and program id that the log uses. `first` is the request that it retries."""
     if command.default_term:
         # A retry keeps its first term, even if the current term has changed since.
@@ -60,7 +62,7 @@ def _resolve_program(state: WriteModel, command: Reserve, first: Reserved | Tran
     return new_id
 
 
-def find_similar_program(state: WriteModel, command: Reserve) -> Result | None:
+def refuse_similar_program_name(state: WriteModel, command: Reserve) -> Result | None:
     """Return a refusal if a new program's name may be another spelling of a known one, as a faculty process does."""
     known_ids = state.program_ids.get(command.faculty_id, {})
     if command.program in known_ids:

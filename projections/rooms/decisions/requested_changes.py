@@ -185,7 +185,7 @@ class RequestedChanges:
         for change in command.changes:
             self._add_change(PlacementChange(*change))
         for section in self.sections.values():
-            self._check_additions(section)
+            self._check_added_rooms(section)
         is_undivided = all(section.scope == ALWAYS for section in self.sections.values())
         if is_undivided and not (command.closes or command.reopens):
             self.scope = ALWAYS  # the default had no effect, so the event needs no dates
@@ -332,14 +332,16 @@ class RequestedChanges:
             section.levels = section.levels or times_by_overlap_count(
                 placement.times for placement in section.placements
             )
-            move = move._replace(times=requested_meetings - _times_with_rooms(section.levels, _granted_count(section)))
+            move = move._replace(
+                times=requested_meetings - _times_with_enough_rooms(section.levels, _granted_room_count(section))
+            )
         if not move.times or (any(period) and move.times != requested_meetings):
             time_text = "now" if scope == ALWAYS else "at these times now"
             problem = f"has no room {change.room}" if change.room else "lacks no room"
             raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} {problem} {time_text}")
         return move
 
-    def _check_additions(self, section: AffectedAllocation) -> None:
+    def _check_added_rooms(self, section: AffectedAllocation) -> None:
         """Check that added rooms only fill gaps, and determine whether each serves as a classroom or as a lab."""
         additions = [step for step in section.steps if step.move.room is None]
         if not additions:
@@ -355,12 +357,12 @@ class RequestedChanges:
         classroom_levels = times_by_overlap_count(placed_times for placed_times, as_lab in rooms if not as_lab)
         for step in additions:
             _, destination, times, _ = step.move
-            if _times_with_rooms(levels, _granted_count(section)) & times:
+            if _times_with_enough_rooms(levels, _granted_room_count(section)) & times:
                 raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} lacks no room at these times now")
             is_lab = destination is not None and self._term.catalog.rooms[destination].kind == LAB
-            if is_lab and classrooms == _granted_count(section):
+            if is_lab and classrooms == _granted_room_count(section):
                 raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} needs a classroom, not a lab")
-            times_with_all_classrooms = _times_with_rooms(classroom_levels, classrooms)
+            times_with_all_classrooms = _times_with_enough_rooms(classroom_levels, classrooms)
             as_lab = is_lab or times_with_all_classrooms.overlaps(times)
             step.move = step.move._replace(as_lab=as_lab)
             levels = times_by_overlap_count([times], levels)
@@ -376,10 +378,10 @@ def _check_values(requirements: Requirements) -> None:
         raise CorrectionRefused(commands.BAD_FIELD, bad_field_reason(field_name))
 
 
-def _granted_count(section: AffectedAllocation) -> int:
+def _granted_room_count(section: AffectedAllocation) -> int:
     return len(section.stored.classrooms + section.stored.labs + section.stored.mobile)
 
 
-def _times_with_rooms(levels: list[Times], room_count: int) -> Times:
+def _times_with_enough_rooms(levels: list[Times], room_count: int) -> Times:
     """Return the times with at least this many rooms, given the result of `times_by_overlap_count`."""
     return [ALWAYS, *levels][room_count] if room_count <= len(levels) else NEVER

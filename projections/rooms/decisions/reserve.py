@@ -23,7 +23,7 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.prechecks import find_likely_mistake, why_no_room_fits
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, find_exceeded_quota
-from projections.rooms.decisions.request_resolution import find_similar_program, resolve_request
+from projections.rooms.decisions.request_resolution import refuse_similar_program_name, resolve_term_and_program
 from projections.rooms.decisions.results import (
     accepted_result,
     denied_result,
@@ -90,7 +90,7 @@ def decide_reserve(state: WriteModel, settings: DecisionSettings, command: Reser
     outcome = state.find_outcome(command.faculty_id, request_id) if hold is None else None
     sent_program_id = command.program_id
     if state.directory.is_active:
-        command = resolve_request(state, command, outcome if hold is None else hold.reserved)
+        command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)
     elif command.by_name:  # only an active directory can give an id to a program's name
         return ReadResult(not_activated_result(command.transaction_id))
     if hold is not None:
@@ -121,12 +121,12 @@ def _check_term_and_names(
     is_known = (command.faculty_id, command.program_id) in state.programs
     # A UUID request of a known program in an open term adds no name to the log.
     if term is None or not is_known or isinstance(request_id, str):
-        bad_name = _bad_new_name(state, command, request_id)
+        bad_name = _find_invalid_new_name(state, command, request_id)
         if bad_name is not None:
             return bad_name_result(command.transaction_id, *bad_name)
     # A faculty process makes this check itself, so only requests that bypass it (`by_name`) need it here.
     if not is_known and command.checks and command.by_name:
-        return find_similar_program(state, command)
+        return refuse_similar_program_name(state, command)
     return None
 
 
@@ -232,7 +232,7 @@ def decide_answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     return ReadResult(result_of(state, transaction_id, faculty_id, outcome), outcome.seq)
 
 
-def _bad_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
+def _find_invalid_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
     """Return the field and value of the first invalid name that would be written to the log, or None.
 
     Names that are already in the log are not checked, and the faculty's name may be empty.
@@ -315,7 +315,7 @@ def _propose_or_deny(
     catalog = term.catalog
     selection, policy_number, shortages = _select_rooms(settings, command, term)
     if commands.NOT_ENOUGH_ROOMS in shortages and (
-        future_command := _request_from_today(settings, command, term, now_us, sender_day)
+        future_command := _limit_request_from_today(settings, command, term, now_us, sender_day)
     ):
         # Past meetings block nothing, also for senders that do not know about dates.
         second_try = _select_rooms(settings, future_command, term)
@@ -376,14 +376,14 @@ def _select_rooms(
         policy = settings.policy if requirements is None else BY_FIT
         selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
         policy_number = policy.number
-    return selection, policy_number, _shortage_alerts(command, selection, free_mask & catalog.labs)
+    return selection, policy_number, _shortage_alert_codes(command, selection, free_mask & catalog.labs)
 
 
 def _room_count(selection: RoomSelection | None) -> int:
     return sum(map(len, selection or ()))
 
 
-def _request_from_today(
+def _limit_request_from_today(
     settings: DecisionSettings, command: Reserve, term: Term, now_us: int, sender_day: str
 ) -> Reserve | None:
     """Return the request limited to today onward, or None if it names its own dates or the term is not running."""
@@ -438,7 +438,7 @@ def catalog_adoption_events(state: WriteModel, catalog: Catalog, actor: str, req
     return [event_of(events.CatalogAdopted(catalog.catalog_id, *catalog.rows), actor, request_id)]
 
 
-def _shortage_alerts(command: Reserve, selection: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
+def _shortage_alert_codes(command: Reserve, selection: RoomSelection | None, free_labs: int) -> tuple[str, ...]:
     """Return the codes of the room shortage alerts that a request's chosen rooms trigger (requirement A13).
 
     An alert stays active until rooms of the term are freed. Labs do not count as exhausted if there are free labs that

@@ -93,7 +93,7 @@ def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> Term
 
 def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
     """Return why an open term cannot get this calendar, or None if it can."""
-    bookings = list(_bookings_by_week(state, term))
+    bookings = list(_week_limited_bookings(state, term))
     return (
         _moved_week_one_reason(state, term, calendar, bookings)
         or _dropped_meetings_reason(state, calendar, bookings)
@@ -109,7 +109,7 @@ class _Booking(NamedTuple):
     calendar: TermCalendar
 
 
-def _bookings_by_week(state: WriteModel, term: Term) -> Iterator[_Booking]:
+def _week_limited_bookings(state: WriteModel, term: Term) -> Iterator[_Booking]:
     confirmed_requests = (*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term))
     requests = [(transaction, outcome.fit) for transaction, outcome in confirmed_requests]
     for hold in state.holds.holds_in_term(term):

@@ -298,7 +298,7 @@ class Catalog:
     @property
     def rows(self) -> CatalogRows:
         """The catalog in the format stored in its event."""
-        return _serialize_compatibly(self.rooms, self.missing)
+        return _serialize_in_oldest_format(self.rooms, self.missing)
 
     def names(self, positions: tuple[int, ...]) -> tuple[str, ...]:
         """Return the ids of the rooms at these catalog positions."""
@@ -318,7 +318,7 @@ def _sort_key(room: Room) -> tuple[bool, str, str]:
     return bool(room.parts), room.building, room.id
 
 
-def _serialize_compatibly(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
+def _serialize_in_oldest_format(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> CatalogRows:
     """Serialize rooms, in the version 1 format if possible so that older releases can read them."""
     is_plain = not missing_positions and not any(room.labels or room.parts or room.kept_for for room in rooms)
     return (
@@ -338,15 +338,15 @@ def _catalog_id_of(rows: CatalogRows) -> str:
 
 
 def _validate_and_build(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Catalog:
-    if problems := [*_size_problems(rooms), *_joined_room_problems(rooms, missing_positions)]:
+    if problems := [*_find_size_limit_errors(rooms), *_find_joined_room_errors(rooms, missing_positions)]:
         raise CatalogInvalid(problems)
-    rows = _serialize_compatibly(rooms, missing_positions)
+    rows = _serialize_in_oldest_format(rooms, missing_positions)
     if (size_bytes := len(_pack(rows))) > _CATALOG_BYTES_MAX:
         raise CatalogInvalid([f"the catalog is too large: {size_bytes} bytes, but the limit is {_CATALOG_BYTES_MAX}"])
     return _build(rooms, missing_positions, _catalog_id_of(rows))
 
 
-def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
+def _find_size_limit_errors(rooms: tuple[Room, ...]) -> Iterable[str]:
     if not 0 < len(rooms) <= ROOMS_MAX:
         yield f"a catalog must have 1 to {ROOMS_MAX} rooms, not {len(rooms)}"
     seen_ids: set[str] = set()
@@ -358,7 +358,7 @@ def _size_problems(rooms: tuple[Room, ...]) -> Iterable[str]:
         yield f"a catalog can have at most {BUILDINGS_MAX} buildings"
 
 
-def _joined_room_problems(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Iterable[str]:
+def _find_joined_room_errors(rooms: tuple[Room, ...], missing_positions: frozenset[int]) -> Iterable[str]:
     """Yield an error message for each invalid joined room (a combination of rooms), ignoring removed rooms."""
     offered_rooms = [room for position, room in enumerate(rooms) if position not in missing_positions]
     single_rooms = {room.id: room for room in offered_rooms if not room.parts}

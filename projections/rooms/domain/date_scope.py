@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requested_dates import has_past_meeting, span_on, stated_range
+from projections.rooms.domain.requested_dates import has_past_meeting, span_on_date, stated_range
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -47,7 +47,7 @@ class DateScope(NamedTuple):
         """Return the scope from this time of today on."""
         assert self.now is not None
         today = self.now.day
-        times = (self.times & calendar.days(today)) - Times((span_on(today, 0, minute, calendar),))
+        times = (self.times & calendar.days(today)) - Times((span_on_date(today, 0, minute, calendar),))
         return self._replace(times=times, first=today, is_default=self.is_default or self.first is None)
 
 

@@ -202,11 +202,11 @@ def sorted_hours(found: Iterable[tuple[int, int]]) -> Hours:
 
 def hour_texts(hours: Hours) -> list[str]:
     """Format each meeting for messages and exports: `MO 08:00-09:50`."""
-    return list(_hour_texts(tuple(hours)))
+    return list(_format_meetings(tuple(hours)))
 
 
 @lru_cache(maxsize=4_096)  # a term has few distinct times, and every message about a request repeats its own
-def _hour_texts(hours: Hours) -> tuple[str, ...]:
+def _format_meetings(hours: Hours) -> tuple[str, ...]:
     return tuple(_format_meeting(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours))
 
 

@@ -106,16 +106,21 @@ def find_renamed_rooms(before: Catalog, listed: Catalog, said: Iterable[tuple[st
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
     importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
     """
-    removed_rooms, added_rooms = _removed_and_added(before, listed)
+    removed_rooms, added_rooms = _removed_and_added_rooms(before, listed)
     renames: dict[str, str] = {}
     for old_id, new_id in said:
         if old_id in removed_rooms and new_id in added_rooms and new_id not in renames.values():
             renames[old_id] = new_id
     numbers = {
-        (room.building, _room_number(room)): name for name, room in added_rooms.items() if name not in renames.values()
+        (room.building, _room_id_without_building(room)): name
+        for name, room in added_rooms.items()
+        if name not in renames.values()
     }
     for old_id, room in removed_rooms.items():
-        if old_id not in renames and (building_and_number := (room.building, _room_number(room))) in numbers:
+        if (
+            old_id not in renames
+            and (building_and_number := (room.building, _room_id_without_building(room))) in numbers
+        ):
             renames[old_id] = numbers.pop(building_and_number)
     return renames
 
@@ -127,7 +132,7 @@ def guess_renamed_rooms(
 
     `known` holds the certain renames (`find_renamed_rooms`).
     """
-    removed_rooms, added_rooms = _removed_and_added(before, listed)
+    removed_rooms, added_rooms = _removed_and_added_rooms(before, listed)
     buildings = {room.building for room in listed.current_rooms}
     unmatched_rooms = {name: room for name, room in added_rooms.items() if name not in known.values()}
     renames: dict[str, str] = {}
@@ -138,14 +143,16 @@ def guess_renamed_rooms(
             if room.kind == old_room.kind and (room.building == old_room.building or old_room.building not in buildings)
         ]
         is_only_change = len(candidates) == len(removed_rooms) - len(known) == 1
-        matches = candidates if is_only_change else [name for name in candidates if _are_alike(old_room.id, name)]
+        matches = (
+            candidates if is_only_change else [name for name in candidates if _are_similar_room_ids(old_room.id, name)]
+        )
         if matches:
             renames[old_room.id] = matches[0]
             del unmatched_rooms[matches[0]]
     return renames
 
 
-def _removed_and_added(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
+def _removed_and_added_rooms(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
     """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
     old_rooms, new_rooms = ({room.id: room for room in catalog.current_rooms} for catalog in (old_catalog, new_catalog))
     return (
@@ -154,12 +161,12 @@ def _removed_and_added(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict
     )
 
 
-def _room_number(room: Room) -> str:
+def _room_id_without_building(room: Room) -> str:
     """Return a room's id without the building-name prefix, which each part of a joined room may have."""
     return "+".join(part.strip().removeprefix(f"{room.building} ") for part in room.id.split("+"))
 
 
-def _are_alike(room_id: str, other_id: str) -> bool:
+def _are_similar_room_ids(room_id: str, other_id: str) -> bool:
     """Return whether two room ids probably name the same room.
 
     They must contain the same numbers. If `room_id` has no numbers, either id must contain all words of the other.

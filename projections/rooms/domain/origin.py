@@ -78,7 +78,7 @@ class Origin(NamedTuple):
             "room_counts": " ".join(map(str, self.room_counts)),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
-        return tuple(sorted(pair for pair in (*texts.items(), *_time_texts(self.times), *details) if pair[1]))
+        return tuple(sorted(pair for pair in (*texts.items(), *_format_time_fields(self.times), *details) if pair[1]))
 
     @staticmethod
     def from_stored(origin: NamedTexts) -> Origin | None:
@@ -122,13 +122,13 @@ def stated_times(requirements: Requirements) -> Requirements:
     """Return only the meeting times as a row states them: without a default start, and without a series' exceptions."""
     is_series = is_weekly(requirements.times)
     dates = () if is_series else requirements.dates
-    return _time_requirements(
+    return _build_time_requirements(
         requirements.hours, requirements.weeks, is_series, requirements.first, requirements.last, dates
     )
 
 
 @lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
-def _time_requirements(
+def _build_time_requirements(
     hours: Hours, weeks: Weeks, is_series: bool, first: str, last: str, dates: tuple[DatedSpan, ...]
 ) -> Requirements:
     skips_breaks = is_series and bool(weeks)
@@ -136,7 +136,7 @@ def _time_requirements(
 
 
 @lru_cache(maxsize=4_096)
-def _time_texts(times: Requirements) -> NamedTexts:
+def _format_time_fields(times: Requirements) -> NamedTexts:
     return (
         ("hours", ",".join(hour_texts(times.hours))),
         ("weeks", ",".join(week_texts(times.weeks))),
@@ -153,7 +153,9 @@ def _parse_times(hours: str, weeks: str, series: str, first: str, last: str, dat
         return ANY
     week_set = parse_week_ranges(weeks.split(",")) if weeks else 0
     meetings = tuple(map(parse_dated_span, dates.split(","))) if dates else ()
-    return _time_requirements(parse_meeting_times(hours.split(",")), week_set, bool(series), first, last, meetings)
+    return _build_time_requirements(
+        parse_meeting_times(hours.split(",")), week_set, bool(series), first, last, meetings
+    )
 
 
 def _parse_member(text: str) -> tuple[int, int]:

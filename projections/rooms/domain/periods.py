@@ -99,13 +99,13 @@ class Times:
         return bool(self.spans)
 
     def __and__(self, other: Times) -> Times:
-        return _combine(self, other, and_)
+        return _apply_set_operation(self, other, and_)
 
     def __or__(self, other: Times) -> Times:
-        return _combine(self, other, or_)
+        return _apply_set_operation(self, other, or_)
 
     def __sub__(self, other: Times) -> Times:
-        return _combine(self, other, _subtract_weeks)
+        return _apply_set_operation(self, other, _subtract_weeks)
 
     def overlaps(self, other: Times) -> bool:
         return any(other.weeks_during(start, end) & weeks for start, end, weeks in self.spans)
@@ -146,7 +146,7 @@ class Times:
 
 
 @lru_cache(maxsize=4_096)  # the sections that one correction moves have few distinct times
-def _combine(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
+def _apply_set_operation(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
     left_changes, right_changes = _weeks_by_boundary(left), _weeks_by_boundary(right)
     spans, left_weeks, right_weeks = [], 0, 0
     for start, end in pairwise(sorted(left_changes.keys() | right_changes.keys())):

@@ -160,10 +160,10 @@ def series_days(requirements: Requirements, calendar: TermCalendar | None) -> Ti
     first, last = (
         parse_date(day) if day else None for day in (requirements.first or requirements.since, requirements.last)
     )
-    return (days & calendar.days(first, last)) - whole_days(map(parse_date, requirements.cancelled), calendar)
+    return (days & calendar.days(first, last)) - all_day_times(map(parse_date, requirements.cancelled), calendar)
 
 
-def whole_days(days: Iterable[date], calendar: TermCalendar) -> Times:
+def all_day_times(days: Iterable[date], calendar: TermCalendar) -> Times:
     weeks_by_day = [0] * len(DAYS)
     for day in days:
         if 1 <= (week := calendar.week_of(day)) <= WEEKS_MAX:
@@ -191,7 +191,7 @@ def spans_outside(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
 
 def dated_spans(dates: Iterable[DatedSpan], calendar: TermCalendar) -> tuple[Span, ...]:
     """Convert meetings that the user listed by date. Raises InvalidDates if one is outside the term."""
-    return tuple(span_on(day_in_term(day, calendar), start, end, calendar) for day, start, end in dates)
+    return tuple(span_on_date(day_in_term(day, calendar), start, end, calendar) for day, start, end in dates)
 
 
 def listed_dates(calendar: TermCalendar, spans: Iterable[Span], is_series: bool) -> tuple[DatedSpan, ...]:
@@ -200,7 +200,7 @@ def listed_dates(calendar: TermCalendar, spans: Iterable[Span], is_series: bool)
     return tuple(sorted((str(day), start, end) for day, start, end in chain(*map(calendar.occurrences, times))))
 
 
-def span_on(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
+def span_on_date(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
     """Return the meeting on one date, from `start` to `end` in minutes since midnight."""
     midnight = day.weekday() * SLOTS_A_DAY
     return midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES, week_mask([calendar.week_of(day)])

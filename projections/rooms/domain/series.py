@@ -25,12 +25,12 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Times, union
 from projections.rooms.domain.requested_dates import (
+    all_day_times,
     merged_spans,
     series_days,
-    span_on,
+    span_on_date,
     spans_outside,
     spans_overlapping,
-    whole_days,
 )
 from projections.rooms.domain.requirements import (
     DatedSpan,
@@ -79,7 +79,7 @@ class Series:
         if requirements.series:
             with suppress(ValueError):  # an exact amendment may have stored any text
                 series = _parse_series(dict(requirements.series), calendar)
-                if series.expand() == spans_of(requirements.times):
+                if series.to_schedule() == spans_of(requirements.times):
                     return series
                 if requirements.is_cancelled and not series.meetings:
                     return series
@@ -96,9 +96,9 @@ class Series:
             spans = spans_outside(spans, series._times_of(series.added))
             if not spans and not series.skips_breaks:
                 return series
-        regular_days = days_touching(Times.of_spans(spans))
+        regular_days = whole_days_overlapping(Times.of_spans(spans))
         days = series_days(requirements._replace(cancelled=()), calendar) | regular_days
-        paused = whole_days(map(parse_date, requirements.cancelled), calendar) - regular_days
+        paused = all_day_times(map(parse_date, requirements.cancelled), calendar) - regular_days
         pattern = merged_spans((*spans, *spans_outside(spans_of(requirements.hours), days - paused)))
         return replace(series, pattern=pattern, days=days, paused=paused)
 
@@ -110,14 +110,14 @@ class Series:
             "cancelled_dates": map(_meeting_text, sorted(self.cancelled_dates)),
             "moved": [f"{_meeting_text(original)}>{_meeting_text(actual)}" for original, actual in moves],
             "patterns": map(span_text, self.pattern),
-            "pauses": self._range_texts(self.paused),
-            "range": self._range_texts(self.days),
+            "pauses": self._format_day_ranges(self.paused),
+            "range": self._format_day_ranges(self.days),
             "skips_breaks": ["yes"] if self.skips_breaks else [],
         }
         texts = ((name, ";".join(items)) for name, items in parts.items())
         return tuple((name, text) for name, text in texts if text)
 
-    def _range_texts(self, days: Times) -> list[str]:
+    def _format_day_ranges(self, days: Times) -> list[str]:
         ranges: list[tuple[date, date]] = []
         for day, _, _ in self.occurrences(days.spans):
             continues = ranges and ranges[-1][1] == day - timedelta(days=1)
@@ -126,7 +126,7 @@ class Series:
 
     # -- Meetings
 
-    def expand(self) -> tuple[Span, ...]:
+    def to_schedule(self) -> tuple[Span, ...]:
         """Return the schedule. It includes the meetings in breaks, because the breaks may change."""
         return merged_spans((*self.regular_spans, *map(self._span_of, self.irregular_meetings)))
 
@@ -141,7 +141,7 @@ class Series:
     @property
     def meetings(self) -> list[Occurrence]:
         """The meetings that take place."""
-        return [meeting for meeting in self.occurrences(self.expand()) if self.meets_on(meeting.day)]
+        return [meeting for meeting in self.occurrences(self.to_schedule()) if self.meets_on(meeting.day)]
 
     @property
     def moved_meetings(self) -> dict[Occurrence, Occurrence]:
@@ -181,7 +181,7 @@ class Series:
         return sorted(meetings)
 
     def _span_of(self, meeting: Occurrence) -> Span:
-        return span_on(*meeting, self.calendar)
+        return span_on_date(*meeting, self.calendar)
 
     def _times_of(self, meetings: Iterable[Occurrence]) -> Times:
         return Times.of_spans(merged_spans(map(self._span_of, meetings)))
@@ -200,7 +200,7 @@ class Series:
         """Replace every pattern in `scope`."""
         new_spans = spans_outside(spans_of(hours), ALWAYS - scope)
         # On a day that is partly over, a meeting that has ended must not take place again at its new time.
-        partial_days = days_touching(scope) - days_within(scope)
+        partial_days = whole_days_overlapping(scope) - whole_days_within(scope)
         old_meetings = self.occurrences(spans_overlapping(self.pattern, partial_days))
         new_meetings = self.occurrences(spans_overlapping(spans_of(hours), partial_days))
         for old, new in pair_meetings(old_meetings, new_meetings).items():
@@ -233,13 +233,13 @@ class Series:
             meeting for meeting in meetings if meeting in self.exceptions or self._overlaps_times(self.days, meeting)
         ]
 
-    def with_days(self, days: Times) -> Series:
+    def with_days_added(self, days: Times) -> Series:
         """Extend the range by these whole days."""
         return replace(self, days=self.days | days)._without_overlaps()
 
     def without_days(self, scope: Times) -> Series:
         """Take `scope` out of the range, with the meetings that were moved into it."""
-        days = days_within(scope)
+        days = whole_days_within(scope)
         series = self.cancel(scope - days)
         exceptions = dict(series.exceptions)
         for actual, original in series.moved_meetings.items():
@@ -268,9 +268,11 @@ class Series:
 
     def pause(self, scope: Times) -> Series:
         """Cancel the meetings in `scope`, and any that a later pattern puts on its whole days."""
-        return replace(self, paused=self.paused | days_within(scope)).cancel(scope)
+        return replace(self, paused=self.paused | whole_days_within(scope)).cancel(scope)
 
-    def with_replacements(self, removed: Mapping[Occurrence, Occurrence], meetings: Iterable[Occurrence]) -> Series:
+    def with_replacement_meetings(
+        self, removed: Mapping[Occurrence, Occurrence], meetings: Iterable[Occurrence]
+    ) -> Series:
         """Add meetings in the place of those that were just removed, which are given with their original times."""
         exceptions, added, cancelled_dates = dict(self.exceptions), set(meetings), set(self.cancelled_dates)
         if added.intersection(self.meetings):
@@ -344,12 +346,12 @@ def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[
     return pairs | dict(zip(sorted(unpaired_old), sorted(unpaired_new), strict=False))
 
 
-def days_touching(times: Times) -> Times:
+def whole_days_overlapping(times: Times) -> Times:
     return Times.of_spans(spans_overlapping(spans_of(WHOLE_DAYS), times))
 
 
-def days_within(times: Times) -> Times:
-    return ALWAYS - days_touching(ALWAYS - times)
+def whole_days_within(times: Times) -> Times:
+    return ALWAYS - whole_days_overlapping(ALWAYS - times)
 
 
 def occurrence_of(meeting: DatedSpan) -> Occurrence:
@@ -370,29 +372,29 @@ def _parse_series(texts: Mapping[str, str], calendar: TermCalendar) -> Series:
     def items(name: str) -> list[str]:
         return texts[name].split(";") if name in texts else []
 
-    def meeting(text: str) -> Occurrence:
+    def parse_meeting(text: str) -> Occurrence:
         occurrence = occurrence_of(parse_dated_span(text))
         if not 1 <= calendar.week_of(occurrence.day) <= WEEKS_MAX:
             raise ValueError(f"{text} is in no week of the term")
         return occurrence
 
-    def days(name: str) -> Times:
+    def parse_days(name: str) -> Times:
         ranges = (text.partition("..") for text in items(name))
         return union(calendar.days(parse_date(first), parse_date(last)) for first, _, last in ranges)
 
     if len(items("patterns")) > SCHEDULE_MAX:
         raise ValueError("too many patterns")
-    exceptions: dict[Occurrence, Occurrence | None] = dict.fromkeys(map(meeting, items("cancelled")))
+    exceptions: dict[Occurrence, Occurrence | None] = dict.fromkeys(map(parse_meeting, items("cancelled")))
     for text in items("moved"):
         original, _, actual = text.partition(">")
-        exceptions[meeting(original)] = meeting(actual)
+        exceptions[parse_meeting(original)] = parse_meeting(actual)
     return Series(
         calendar=calendar,
         skips_breaks="skips_breaks" in texts,
         pattern=merged_spans(map(parse_span, items("patterns"))),
-        days=days("range"),
-        paused=days("pauses"),
+        days=parse_days("range"),
+        paused=parse_days("pauses"),
         exceptions=exceptions,
-        added=frozenset(map(meeting, items("added"))),
-        cancelled_dates=frozenset(map(meeting, items("cancelled_dates"))),
+        added=frozenset(map(parse_meeting, items("added"))),
+        cancelled_dates=frozenset(map(parse_meeting, items("cancelled_dates"))),
     )

@@ -11,7 +11,7 @@ def translate_room_mask(rooms: int, source: Catalog, target: Catalog) -> int:
     """Convert a bitmask of single rooms in the catalog `source` to one of the same rooms in `target`."""
     if source.catalog_id == target.catalog_id:
         return rooms
-    masks = _target_masks(source, target)
+    masks = _target_masks_by_position(source, target)
     converted = 0
     for position in positions_in(rooms):
         converted |= masks.get(position, 0)
@@ -19,7 +19,7 @@ def translate_room_mask(rooms: int, source: Catalog, target: Catalog) -> int:
 
 
 @lru_cache(maxsize=64)
-def _target_masks(source: Catalog, target: Catalog) -> dict[int, int]:
+def _target_masks_by_position(source: Catalog, target: Catalog) -> dict[int, int]:
     """Map the position of each single room in `source` to its bitmask in `target`."""
     positions = {room: position for position, room in enumerate(target.ids) if position not in target.missing}
     masks: dict[int, int] = {}

@@ -46,8 +46,8 @@ class EventExporter:
     def __init__(self) -> None:
         self._next_seq = 1
         self._catalogs: dict[str, Catalog] = {}
-        self._terms: dict[int, tuple[str, Catalog]] = {}
-        self._programs: dict[tuple[int, int], str] = {}
+        self._name_and_catalog_by_term: dict[int, tuple[str, Catalog]] = {}
+        self._program_names_by_id: dict[tuple[int, int], str] = {}
         self._last_sent_names: dict[tuple[int, int], str] = {}
         self.calendars: dict[str, TermCalendar] = {}
         """The dates of each term as of the last event, by name."""
@@ -100,9 +100,9 @@ class EventExporter:
             return f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}}}'
         assert isinstance(record, events.Reserved)
         program = record.faculty_id, record.program_id
-        registered_name, asked_as = self._programs[program], self._last_sent_names[program]
+        registered_name, asked_as = self._program_names_by_id[program], self._last_sent_names[program]
         asked_as_json = "" if asked_as == registered_name else f'"asked_as": {encode(asked_as)}, '
-        term, catalog = self._terms[record.term]
+        term, catalog = self._name_and_catalog_by_term[record.term]
         requirements, names = self._requirement_fields(record), catalog.names
         requirements_json = f"{encode(requirements)[1:-1]}, " if requirements else ""
         return (
@@ -111,8 +111,9 @@ class EventExporter:
             f'{asked_as_json}"term": {encode(term)}, '
             f'"asked": {{"classrooms": {record.asked_classrooms}, "labs": {record.asked_labs}}}, '
             f'"partial": {"true" if record.partial else "false"}, "policy": {encode(POLICY_NAMES[record.policy])}, '
-            f'{requirements_json}"classrooms": {_list_json(encode, names(record.classrooms))}, '
-            f'"labs": {_list_json(encode, names(record.labs))}, "mobile": {_list_json(encode, names(record.mobile))}, '
+            f'{requirements_json}"classrooms": {_encode_name_list(encode, names(record.classrooms))}, '
+            f'"labs": {_encode_name_list(encode, names(record.labs))}, '
+            f'"mobile": {_encode_name_list(encode, names(record.mobile))}, '
             f'"deadline": {ts_us + record.hold_ms * 1_000}}}'
         )
 
@@ -150,11 +151,14 @@ class EventExporter:
                 return {"catalog_id": record.catalog_id, "rooms": _room_bodies(catalog)}
             case events.TermOpened():
                 catalog = self._catalogs[record.catalog_id]
-                self._terms[record.number] = record.term, catalog
+                self._name_and_catalog_by_term[record.number] = record.term, catalog
                 return {"term": record.term, "catalog_id": record.catalog_id, "rooms": _room_bodies(catalog)}
             case events.TermRelisted():
-                (term, old_catalog), catalog = self._terms[record.number], self._catalogs[record.catalog_id]
-                self._terms[record.number] = term, catalog
+                (term, old_catalog), catalog = (
+                    self._name_and_catalog_by_term[record.number],
+                    self._catalogs[record.catalog_id],
+                )
+                self._name_and_catalog_by_term[record.number] = term, catalog
                 names = {old_catalog.ids[position]: catalog.ids[position] for position in record.renamed}
                 optional_fields = {"renamed": names} if names else {}
                 return {
@@ -165,23 +169,23 @@ class EventExporter:
                 }
             case events.TermDated():
                 breaks = [{"first": first, "last": last, "name": name} for first, last, name in record.pauses]
-                term = self._terms[record.number][0]
+                term = self._name_and_catalog_by_term[record.number][0]
                 self.calendars[term] = TermCalendar.from_plain(*record[1:])
                 return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
             case events.Corrected():
                 return self._correction_body(record)
             case events.TermClosed():
-                return {"term": self._terms[record.number][0]}
+                return {"term": self._name_and_catalog_by_term[record.number][0]}
             case events.ProgramRegistered():
                 program = record.faculty_id, record.program_id
-                self._programs.setdefault(program, record.program)
+                self._program_names_by_id.setdefault(program, record.program)
                 self._last_sent_names[program] = record.program
                 return record._asdict()
             case events.FacultyRegistered() | events.AlertRaised():
                 return record._asdict()
 
     def _correction_body(self, record: events.Corrected) -> Body:
-        term, catalog = self._terms[record.number]
+        term, catalog = self._name_and_catalog_by_term[record.number]
         body: Body = {
             "term": term,
             "changes": [_change_body(catalog, events.PlacementMoved(*change)) for change in record.changes],
@@ -207,14 +211,14 @@ class EventExporter:
 
     def _request_fields(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
         program = record.faculty_id, record.program_id
-        registered_name, asked_as = self._programs[program], self._last_sent_names[program]
+        registered_name, asked_as = self._program_names_by_id[program], self._last_sent_names[program]
         return {
             "transaction_id": transaction_id_of(request_id),
             "faculty_id": record.faculty_id,
             "program_id": record.program_id,
             "program": registered_name,
             **({} if asked_as == registered_name else {"asked_as": asked_as}),
-            "term": self._terms[record.term][0],
+            "term": self._name_and_catalog_by_term[record.term][0],
             "asked": {"classrooms": record.asked_classrooms, "labs": record.asked_labs},
             "partial": record.partial,
             "policy": POLICY_NAMES[record.policy],
@@ -226,7 +230,7 @@ class EventExporter:
         return {} if requirements is None else requirements.to_message_fields()
 
     def _proposal_fields(self, record: events.Reserved, ts_us: int) -> Body:
-        catalog = self._terms[record.term][1]
+        catalog = self._name_and_catalog_by_term[record.term][1]
         return {
             "classrooms": list(catalog.names(record.classrooms)),
             "labs": list(catalog.names(record.labs)),
@@ -273,7 +277,7 @@ def _room_bodies(catalog: Catalog) -> list[Body]:
     return [_room_body(room) for room in catalog.current_rooms]
 
 
-def _list_json(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
+def _encode_name_list(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
     return encode(names) if names else "[]"
 
 

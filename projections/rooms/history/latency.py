@@ -181,8 +181,8 @@ class LatencyReadModel:
         self.requests: dict[tuple[int, bytes], RequestLatency] = {}
         self.recoveries: list[FailoverTiming] = []
         self.forgotten = 0
-        self._terms: dict[int, str] = {}
-        self._programs: dict[tuple[int, int], str] = {}
+        self._term_names_by_number: dict[int, str] = {}
+        self._program_names_by_id: dict[tuple[int, int], str] = {}
 
     # -- Log events
 
@@ -208,9 +208,9 @@ class LatencyReadModel:
     def _on_event(self, entry: LogEntry, batch: Batch) -> None:
         match record_of(entry):
             case events.TermOpened(term, number):
-                self._terms[number] = term
+                self._term_names_by_number[number] = term
             case events.ProgramRegistered(faculty_id, program_id, program):
-                self._programs.setdefault((faculty_id, program_id), program)
+                self._program_names_by_id.setdefault((faculty_id, program_id), program)
             case events.Reserved() as reserved_event:
                 self._on_request(reserved_event, entry, batch)
             case events.Denied() as denied_event:
@@ -228,8 +228,8 @@ class LatencyReadModel:
     def _on_request(self, record: events.Reserved | events.Denied, entry: LogEntry, batch: Batch) -> RequestLatency:
         row = self._row_of(record.faculty_id, entry.request_id)
         row.program_id = record.program_id
-        row.program = self._programs[record.faculty_id, record.program_id]
-        row.term = self._terms[record.term]
+        row.program = self._program_names_by_id[record.faculty_id, record.program_id]
+        row.term = self._term_names_by_number[record.term]
         row.classrooms, row.labs = record.asked_classrooms, record.asked_labs
         return row
 
@@ -259,7 +259,7 @@ class LatencyReadModel:
             _add_server_sample(row, source.name, timing)
             return
         row.program_id = row.program_id or timing.program_id
-        row.program = row.program or self._programs.get((timing.faculty_id, timing.program_id))
+        row.program = row.program or self._program_names_by_id.get((timing.faculty_id, timing.program_id))
         column = "faculty_us" if timing.leg == "program" else f"faculty_{timing.leg}_us"
         if getattr(row, column) is None:
             setattr(row, column, timing.us)
@@ -299,8 +299,8 @@ class LatencyReadModel:
                 "hash": checkpoint.hash.hex(),
                 "numbers": [[*source, number] for source, number in checkpoint.numbers.items()],
             },
-            "terms": [[number, term] for number, term in self._terms.items()],
-            "programs": [[*ids, program] for ids, program in self._programs.items()],
+            "terms": [[number, term] for number, term in self._term_names_by_number.items()],
+            "programs": [[*ids, program] for ids, program in self._program_names_by_id.items()],
             "recoveries": [recovery._asdict() for recovery in self.recoveries],
             "forgotten": self.forgotten,
             "requests": [{"key": key.hex(), **asdict(row)} for (_, key), row in self.requests.items()],
@@ -313,8 +313,10 @@ class LatencyReadModel:
         position = plain["checkpoint"]
         numbers = {LatencySource(kind, name, since_us): number for kind, name, since_us, number in position["numbers"]}
         model.checkpoint = ReadPosition(position["seq"], bytes.fromhex(position["hash"]), numbers)
-        model._terms = dict(plain["terms"])
-        model._programs = {(faculty_id, program_id): name for faculty_id, program_id, name in plain["programs"]}
+        model._term_names_by_number = dict(plain["terms"])
+        model._program_names_by_id = {
+            (faculty_id, program_id): name for faculty_id, program_id, name in plain["programs"]
+        }
         model.recoveries = [FailoverTiming(**recovery) for recovery in plain["recoveries"]]
         model.forgotten = plain["forgotten"]
         for row in plain["requests"]:

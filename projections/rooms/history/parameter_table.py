@@ -24,9 +24,9 @@ class ParameterTable(Sequence[RequestParameters]):
         self._term_numbers = array("I")
         """For each index, the number of its term in `_term_names`."""
         self._indexes_by_term: dict[str, array[int]] = {}
-        self._closed_terms: dict[str, Plain] = {}
+        self._compressed_by_closed_term: dict[str, Plain] = {}
         """The compressed parameters of each closed term."""
-        self._open_indexes: dict[RequestParameters, int] = {}
+        self._open_term_index_by_value: dict[RequestParameters, int] = {}
         """The indexes of the parameters in open terms. No request is added to a closed term."""
 
     @property
@@ -46,7 +46,7 @@ class ParameterTable(Sequence[RequestParameters]):
             return [self[number] for number in range(len(self))[index]]
         if self._decoded_parameters[index] is None:
             term = self.term_of(index)
-            self._load(term, decompress(self._closed_terms[term]))
+            self._load(term, decompress(self._compressed_by_closed_term[term]))
         return self._decoded_parameters[index]
 
     def term_of(self, index: int) -> str:
@@ -62,7 +62,7 @@ class ParameterTable(Sequence[RequestParameters]):
 
     def intern(self, value: RequestParameters) -> int:
         """Return the index of a value, adding the value if it is new."""
-        index = self._open_indexes.setdefault(value, len(self._decoded_parameters))
+        index = self._open_term_index_by_value.setdefault(value, len(self._decoded_parameters))
         if index == len(self._decoded_parameters):
             self._decoded_parameters.append(value)
             self._term_numbers.append(self._term_names.intern(value.term))
@@ -73,17 +73,17 @@ class ParameterTable(Sequence[RequestParameters]):
 
     def intern_fields(self, make: Callable[..., RequestParameters], fields: Any) -> int:
         """Return the index of `make(*fields)`, creating the value only if it is new."""
-        index = self._open_indexes.get(fields)
+        index = self._open_term_index_by_value.get(fields)
         return self.intern(make(*fields)) if index is None else index
 
     def close_term(self, term: str) -> None:
         """Compress the parameters of a term that has been closed, and drop their objects."""
-        self._closed_terms[term] = compress(self._plain_term(term))
+        self._compressed_by_closed_term[term] = compress(self._term_to_plain(term))
         for index, parameters in self.parameters_of_term(term):
-            del self._open_indexes[parameters]
+            del self._open_term_index_by_value[parameters]
             self._decoded_parameters[index] = None
 
-    def _plain_term(self, term: str) -> Any:
+    def _term_to_plain(self, term: str) -> Any:
         return tuple(parameters for _, parameters in self.parameters_of_term(term))
 
     def _load(self, term: str, plain_term: Any) -> None:
@@ -94,7 +94,9 @@ class ParameterTable(Sequence[RequestParameters]):
         """Return the table as plain data for `restore`."""
         terms = []
         for term, indexes in self._indexes_by_term.items():
-            terms.append((term, indexes.tobytes(), self._closed_terms.get(term) or self._plain_term(term)))
+            terms.append(
+                (term, indexes.tobytes(), self._compressed_by_closed_term.get(term) or self._term_to_plain(term))
+            )
         return self._term_numbers.tobytes(), tuple(terms)
 
     def restore(self, plain: Any, closed_terms: Collection[str]) -> None:
@@ -112,7 +114,9 @@ class ParameterTable(Sequence[RequestParameters]):
             self._term_names.intern(term)
             self._indexes_by_term[term] = array("I", indexes)
             if term in closed_terms:
-                self._closed_terms[term] = saved_term
+                self._compressed_by_closed_term[term] = saved_term
             else:
                 self._load(term, saved_term)
-                self._open_indexes.update((parameters, index) for index, parameters in self.parameters_of_term(term))
+                self._open_term_index_by_value.update(
+                    (parameters, index) for index, parameters in self.parameters_of_term(term)
+                )

@@ -170,7 +170,7 @@ class RequestHistory:
         self._catalogs: dict[str, Catalog] = {}
         self._term_names: dict[int, str] = {}
         self._last_sent_names: dict[tuple[int, int], str] = {}
-        self._active_rows: dict[tuple[int, str | bytes], int] = {}
+        self._active_row_by_transaction: dict[tuple[int, str | bytes], int] = {}
 
     @classmethod
     def of(cls, batches: Iterable[Batch]) -> RequestHistory:
@@ -219,7 +219,7 @@ class RequestHistory:
         if kind := _KIND_NUMBERS.get(entry.type):
             if type(record) is events.Reinstated:
                 return kind, self._reinstate(entry, record)
-            return kind, self._apply_ending(entry, record) if entry.type in _ENDINGS else self._add_request(
+            return kind, self._apply_outcome_event(entry, record) if entry.type in _ENDINGS else self._add_request(
                 entry, record
             )
         if isinstance(record, DirectoryEvent):
@@ -284,7 +284,7 @@ class RequestHistory:
         self.result.append(_HELD if is_held else _DENIED)
         self._room_offsets.append(len(self._proposed_rooms) if is_held else 0)
         if is_held:
-            self._active_rows[faculty_id, request_id] = row
+            self._active_row_by_transaction[faculty_id, request_id] = row
             self._assign_rooms(row, record, self.terms[term])
         elif record.code == NO_SUCH_ROOM:
             self.unsatisfiable.add(row)
@@ -303,10 +303,10 @@ class RequestHistory:
         if reserved_event.times:
             term.shared.update(positions)
 
-    def _apply_ending(self, entry: LogEntry, record: Any) -> int:
+    def _apply_outcome_event(self, entry: LogEntry, record: Any) -> int:
         """Record a confirmation, rejection, expiry or release, and return the row index of its request."""
         transaction = record.faculty_id, entry.request_id
-        row = self._active_rows[transaction]
+        row = self._active_row_by_transaction[transaction]
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
             self._release_numbers[row] = self._releases.intern(ReleaseRecord(entry.actor, record.reason))
@@ -316,7 +316,7 @@ class RequestHistory:
             self.answered[row] = self.seq
         if type(record) is not events.Confirmed:
             self.ended[row] = self.seq
-            del self._active_rows[transaction]
+            del self._active_row_by_transaction[transaction]
         return row
 
     def _reinstate(self, entry: LogEntry, record: events.Reinstated) -> int:
@@ -334,7 +334,7 @@ class RequestHistory:
             )
         )
         self.ended[row], self.result[row] = 0, _ENDINGS["Confirmed"]
-        self._active_rows[record.faculty_id, entry.request_id] = row
+        self._active_row_by_transaction[record.faculty_id, entry.request_id] = row
         # Others may have had its rooms in the meantime, so it becomes their latest occupant again.
         term = self.terms[self.term_of(row)]
         for room, mark in _occupant_marks_of(term, row, self.placements(row, self.seq)):
@@ -346,16 +346,19 @@ class RequestHistory:
         term = self.terms[self._term_names[correction.number]]
 
         def current_booking(transaction: tuple[int, str | bytes]) -> tuple[Requirements, Placements]:
-            row = self._active_rows[transaction]
+            row = self._active_row_by_transaction[transaction]
             return self.parameters_of(row).fit or ANY, self.placements(row, self.seq)
 
         reassignments: list[tuple[int, RoomReassignment]] = []
         for transaction, (requirements, placements, _) in allocations_after(correction, current_booking).items():
-            reassignments += self._add_version(term, self._active_rows[transaction], requirements, placements)
+            reassignments += self._add_request_version(
+                term, self._active_row_by_transaction[transaction], requirements, placements
+            )
         for room, reassignment in sorted(reassignments, key=lambda pair: pair[1].is_given):
             term.moved.setdefault(room, []).append(reassignment)
         moves = dict.fromkeys(
-            (self._active_rows[change[0], change[1]], change[2], change[3]) for change in correction.changes
+            (self._active_row_by_transaction[change[0], change[1]], change[2], change[3])
+            for change in correction.changes
         )
         self.moves += [MoveRecord(self.seq, *move) for move in moves]
         old_closures = term.closures_at(self.seq)
@@ -382,7 +385,7 @@ class RequestHistory:
             name: value for name, value in optional_fields.items() if value
         }
 
-    def _add_version(
+    def _add_request_version(
         self, term: TermRoomHistory, row: int, requirements: Requirements, placements: Placements
     ) -> list[tuple[int, RoomReassignment]]:
         """Add a version of a request, and return the rooms that it leaves and gets."""
@@ -411,7 +414,7 @@ class RequestHistory:
                 self.answered[row] = self.answered[row] or self.seq
                 self.ended[row] = self.seq
                 self.result[row] = RESULTS.index(CLOSED)
-                del self._active_rows[self._transaction_key(row)]
+                del self._active_row_by_transaction[self._transaction_key(row)]
         self.wishes.close_term(term.name)
         return term.name
 
@@ -488,7 +491,7 @@ class RequestHistory:
         self._restore_versions(versions)
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
-            self._active_rows[self._transaction_key(row)] = row
+            self._active_row_by_transaction[self._transaction_key(row)] = row
 
     def _restore_added_fields(self, later_fields: list[Any]) -> None:
         # Each layout only appends to its lists, so what an earlier one lacks stays empty.

@@ -39,7 +39,7 @@ def amend_in_batches(rows: Sequence[RowAmendment], apply: Apply) -> AmendmentBat
         while batch and (refusal := apply([row.amendment for row in batch])) is not None:
             if len(batch) == 1:
                 refusals[batch[0].amendment], batch = refusal, ()
-            elif roomless_rows := _amendments_named_by(batch, refusal):
+            elif roomless_rows := _amendments_in_refusal(batch, refusal):
                 dropped_rows, batch = dropped_rows + roomless_rows, [row for row in batch if row not in roomless_rows]
             else:  # too large for one correction, or the refusal names no section
                 middle = len(batch) // 2
@@ -54,7 +54,7 @@ def amend_in_batches(rows: Sequence[RowAmendment], apply: Apply) -> AmendmentBat
     return AmendmentBatches(batches, refusals)
 
 
-def _amendments_named_by(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAmendment]:
+def _amendments_in_refusal(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAmendment]:
     """Return the amendments of times or features that a refusal names."""
     if refusal.code != NOT_FREE or not isinstance(refusal.reason, DetailedReason):
         return []

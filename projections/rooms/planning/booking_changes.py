@@ -20,7 +20,7 @@ from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
 from projections.rooms.planning.dry_run import DryRun
-from projections.rooms.planning.kept_rooms import change_rooms, move_replacement
+from projections.rooms.planning.kept_rooms import change_rooms, move_replacement_to_kept_room
 from projections.rooms.planning.list_comparison import Conflict, RowComparison
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.row_changes import SECTIONS
@@ -47,7 +47,7 @@ class BookingChanges:
         preview = preview._replace(replacements=self._replace_allocations(rows, term, preview.first_day))
         room_changes = self._change_rooms(rows, comparisons, term, by_faculty)
         for index, _ in preview.replacements:
-            room_changes += move_replacement(
+            room_changes += move_replacement_to_kept_room(
                 dry_run, dry_run.term(term), rows[index], before[rows[index].replaced_allocations[0]]
             )
         preview = preview._replace(room_changes=room_changes)
@@ -123,7 +123,7 @@ class BookingChanges:
                     refusals[index] = answer
                     continue
                 self._dry_run.reserve(row.request, None, term)
-                rows[index] = row._replace(exceptions=self._carry_exceptions(row, term, first_day))
+                rows[index] = row._replace(exceptions=self._copy_meeting_exceptions(row, term, first_day))
                 remaining_uses.subtract(allocation for allocation in row.replaced_allocations)
                 released = [allocation for allocation in row.replaced_allocations if not remaining_uses[allocation]]
                 steps.append((index, released))
@@ -135,7 +135,9 @@ class BookingChanges:
             rows[index] = _mark_refused(row, refusals[index])
         return steps
 
-    def _carry_exceptions(self, row: PreviewRow, term: str, first_day: date | None) -> tuple[CorrectPlacements, ...]:
+    def _copy_meeting_exceptions(
+        self, row: PreviewRow, term: str, first_day: date | None
+    ) -> tuple[CorrectPlacements, ...]:
         """Apply a replaced booking's exceptions to the row's new one, and return the corrections that succeed."""
         if len(row.replaced_allocations) > 1:
             return ()

@@ -8,7 +8,7 @@ from datetime import date
 from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.periods import ALWAYS, Period, Times
-from projections.rooms.domain.requested_dates import merged_spans, span_on
+from projections.rooms.domain.requested_dates import merged_spans, span_on_date
 from projections.rooms.domain.requirements import display_name
 from projections.rooms.domain.series import Series, dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
@@ -30,7 +30,7 @@ def corrections_for_exceptions(
         return
     if new.requirements.hours != old.requirements.hours:
         series = series.with_hours(new.requirements.hours, ALWAYS)
-    series = series.without_days(series.days - booked.days).with_days(booked.days)
+    series = series.without_days(series.days - booked.days).with_days_added(booked.days)
     wanted, actual = (
         {meeting for meeting in version.meetings if first_day is None or meeting.day >= first_day}
         for version in (series, booked)
@@ -48,4 +48,4 @@ def corrections_for_exceptions(
 
 
 def _meeting_periods(meetings: Iterable[Occurrence], calendar: TermCalendar) -> tuple[Period, ...]:
-    return Times.of_spans(merged_spans(span_on(*meeting, calendar) for meeting in meetings)).periods()
+    return Times.of_spans(merged_spans(span_on_date(*meeting, calendar) for meeting in meetings)).periods()

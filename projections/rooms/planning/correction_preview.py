@@ -42,7 +42,7 @@ def preview_change(
         is_retry = state.find_admin_outcome(command.actor, request_id_of(command.transaction_id)) is not None
         for entry in () if is_retry else (*correction.changes, *correction.amendments):
             if (key := (entry[0], request_id_of(entry[1]))) not in effects:
-                booking = booking_in(state, key)
+                booking = booking_from_state(state, key)
                 effects[key] = effect_between(booking, booking, today)
     else:
         effects = {key: effect for key, effect in effects.items() if not effect.is_empty}
@@ -53,11 +53,11 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
     """Yield the states before and after an event of each booking that it concerns."""
     if event.type == Corrected.__name__:
         for key, (requirements, placements, _) in allocations_after(Corrected(*event.body), state.placements).items():
-            booking = booking_in(state, key)
+            booking = booking_from_state(state, key)
             yield key, (booking, booking._replace(requirements=requirements, placements=placements))
     elif event.type == Released.__name__:
         release = Released(*event.body)
-        booking = booking_in(state, key := (release.faculty_id, event.request_id))
+        booking = booking_from_state(state, key := (release.faculty_id, event.request_id))
         yield key, (booking, booking._replace(released=Times.during(release.at)))
     elif event.type == TermDated.__name__:
         number, *dates = event.body
@@ -65,11 +65,11 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
         for term in (term for term in state.terms.values() if term.number == number):
             confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
             for key in (*confirmed_requests, *term.past):
-                booking = booking_in(state, key)
+                booking = booking_from_state(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
 
 
-def booking_in(state: WriteModel, key: TransactionKey) -> Booking:
+def booking_from_state(state: WriteModel, key: TransactionKey) -> Booking:
     outcome = state.find_outcome(*key)
     assert outcome is not None, "an allocation in an open term has no stored outcome"
     term = state.term_by_number(outcome.term)

@@ -28,7 +28,7 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.correction_preview import booking_in
+from projections.rooms.planning.correction_preview import booking_from_state
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
@@ -141,7 +141,7 @@ class DryRun:
         return answer if isinstance(answer, Result) else None
 
     def booking(self, faculty_id: int, transaction_id: str) -> Booking:
-        return booking_in(self.state, (faculty_id, request_id_of(transaction_id)))
+        return booking_from_state(self.state, (faculty_id, request_id_of(transaction_id)))
 
     def release(self, transaction_id: str, faculty_id: int) -> None:
         release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since)

@@ -62,19 +62,21 @@ def change_rooms(dry_run: DryRun, term: Term, comparisons: Mapping[int, RowCompa
         refused += blocked
         rows = {index: row for index, row in rows.items() if index not in blocked}
 
-    def correction(batch: Sequence[Amendment]) -> CorrectPlacements:
+    def build_correction(batch: Sequence[Amendment]) -> CorrectPlacements:
         moves = tuple(change for amendment in batch for change in changes[amendment])
         return NO_CORRECTION._replace(changes=moves, amendments=tuple(batch), exact=True)
 
     def apply(batch: Sequence[Amendment]) -> Result | None:
-        return dry_run.apply(term.name, correction(batch))
+        return dry_run.apply(term.name, build_correction(batch))
 
     result = amend_in_batches(list(rows.values()), apply)
     refused += [index for index, row in rows.items() if row.amendment in result.refused]
-    return RoomChanges([correction(batch) for batch in result.batches], refused)
+    return RoomChanges([build_correction(batch) for batch in result.batches], refused)
 
 
-def move_replacement(dry_run: DryRun, term: Term, row: PreviewRow, old: Booking) -> tuple[CorrectPlacements, ...]:
+def move_replacement_to_kept_room(
+    dry_run: DryRun, term: Term, row: PreviewRow, old: Booking
+) -> tuple[CorrectPlacements, ...]:
     """Move a new booking to the room that it should keep, which the booking that it replaced may have occupied.
 
     If only its faculty requires the new booking, each meeting returns to its former room. Return the corrections.

@@ -133,7 +133,7 @@ class ListComparison:
         )
         bookings = term_bookings(state, term, outcomes, requests, context.history)
         requests = with_known_spellings(requests, bookings, term.name)
-        rows = list(self._list_rows(requests))
+        rows = list(self._build_list_rows(requests))
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
         self._pairing = RowPairing(
             rows, timed_bookings, options.list_name, merger.is_unchanged, merger.booking_matches_row, merger.may_change
@@ -144,12 +144,14 @@ class ListComparison:
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
-        self._index_foreign_bookings(unpaired)
+        self._index_bookings_outside_list(unpaired)
         self._unpaired_bookings = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
         compared = {
             row.index: self._check_permission(row, self._without_past_changes(row, self._compare(row))) for row in rows
         }
-        self.rows = [compared.get(index) or self._compare_untimed(request) for index, request in enumerate(requests)]
+        self.rows = [
+            compared.get(index) or self._compare_untimed_row(request) for index, request in enumerate(requests)
+        ]
         untimed = (request for request in requests if not (request.fit or ANY).hours)
         self._has_no_timed_rows = bool(requests) and not rows
         self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
@@ -160,9 +162,9 @@ class ListComparison:
         for faculty_id, name in context.unclear:
             self._unclear_faculties[name].append(faculty_id)
         if unpaired:
-            self._sort_unpaired(unpaired, requests, rows)
+            self._classify_unpaired_bookings(unpaired, requests, rows)
 
-    def _index_foreign_bookings(self, unpaired: Sequence[TermBooking]) -> None:
+    def _index_bookings_outside_list(self, unpaired: Sequence[TermBooking]) -> None:
         """Index by faculty and name the active bookings that were made by hand or by other lists."""
         for booking in unpaired:
             if booking.is_active and not self._pairing.is_from_this_list(booking):
@@ -170,7 +172,7 @@ class ListComparison:
                 for name in {*booking.names, booking.displayed_name}:
                     by_name[booking.request.faculty_id, name].append(booking)
 
-    def _list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
+    def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
         has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
@@ -187,7 +189,7 @@ class ListComparison:
                 )
                 yield ListRow(index, request, request.names, origin)
 
-    def _compare_untimed(self, request: ImportedRequest) -> RowComparison:
+    def _compare_untimed_row(self, request: ImportedRequest) -> RowComparison:
         """Pass on a row without meeting times, which only its id identifies.
 
         A plain row of an unnamed list gets no origin, so that its event keeps the form that older releases read.
@@ -204,13 +206,15 @@ class ListComparison:
         if row.candidates:
             return self._report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
         if row.former:
-            return self._compare_regrouped(row)
+            return self._compare_regrouped_row(row)
         if (booking := row.booking) is None:
-            return self._compare_new(row) if row.misread_as is None else self._compare_misread(row, row.misread_as)
+            return (
+                self._compare_new_row(row) if row.misread_as is None else self._compare_misread_row(row, row.misread_as)
+            )
         if row.classmates:
             return self._compare_cross_listed(row, booking)
         if not booking.is_active:
-            return self._compare_ended(row, booking)
+            return self._compare_with_ended_request(row, booking)
         if self._pairing.is_from_this_list(booking):
             is_misread = not booking.has_origin and is_short_event(row.origin.times) and not booking.origin.times.weeks
             if is_misread and not booking.outcome.fit.weeks and not self._may_adopt_booking(row):
@@ -257,7 +261,7 @@ class ListComparison:
         unpaired = (booking for group in bookings for booking in group if booking not in self._pairing.paired)
         return list(dict.fromkeys(unpaired))
 
-    def _compare_new(self, row: ListRow) -> RowComparison:
+    def _compare_new_row(self, row: ListRow) -> RowComparison:
         if not (overlapping := self._overlapping_manual_bookings(row)):
             others = self._overlapping_bookings(
                 row, self._other_list_bookings.get((row.request.faculty_id, row.names[0]), ())
@@ -345,7 +349,7 @@ class ListComparison:
         origin = merger.merged_origin(row, booking, imported)
         if not merger.needs_new_request(row, booking, applied):
             if ROOM in applied:
-                return self._change_with_room(row, booking, imported, applied, changes)
+                return self._change_booking_and_room(row, booking, imported, applied, changes)
             amendment = merger.amendment(row, booking, applied, origin)
             plain_amendment = amendment._replace(origin=None)
             is_older_import = booking.is_imported and not booking.has_origin and imported == applied
@@ -364,7 +368,7 @@ class ListComparison:
         request = _with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
         return RowComparison(request, former=[booking], changes=changes)
 
-    def _change_with_room(
+    def _change_booking_and_room(
         self,
         row: ListRow,
         booking: TermBooking,
@@ -384,7 +388,7 @@ class ListComparison:
             room_amendment=Amendment(*booking.request.key, origin=origin.to_stored()),
         )
 
-    def _compare_ended(self, row: ListRow, booking: TermBooking) -> RowComparison:
+    def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
         fields = self._merger.changed_fields(row, booking)
         fields = [field for field in fields if field != ROOM and not field.startswith(DETAILS)]
@@ -396,7 +400,7 @@ class ListComparison:
             if self._options.replaces is None and not self._list_overrides_booking(row):
                 return self._report_conflict(row, Conflict.RELEASED, [booking], changes)
         elif self._overlapping_manual_bookings(row):
-            return self._compare_new(row)
+            return self._compare_new_row(row)
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:
             return RowComparison(row.request, booking)
@@ -404,19 +408,19 @@ class ListComparison:
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
 
-    def _compare_misread(self, row: ListRow, booking: TermBooking) -> RowComparison:
+    def _compare_misread_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""
         is_retried = self._options.again and not booking.outcome.released_seq
         if not (is_retried or self._list_overrides_booking(row) or self._options.replaces is False):
             return self._report_conflict(
                 row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)]
             )
-        comparison = self._compare_new(row)
+        comparison = self._compare_new_row(row)
         if booking.is_active or comparison.former:
             return comparison
         return comparison._replace(request=self._new_request(row, [booking]))
 
-    def _compare_regrouped(self, row: ListRow) -> RowComparison:
+    def _compare_regrouped_row(self, row: ListRow) -> RowComparison:
         """Compare a row with bookings that have other sections or names, and must be replaced."""
         changes = [FieldChange(SECTIONS, tuple(name for booking in row.former for name in booking.names), row.names)]
         if self._options.replaces is False:
@@ -470,7 +474,7 @@ class ListComparison:
             return comparison
         return self._report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
 
-    def _sort_unpaired(
+    def _classify_unpaired_bookings(
         self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], rows: Sequence[ListRow]
     ) -> None:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
@@ -483,7 +487,7 @@ class ListComparison:
                 continue
             if keys := self._unclear_keys(booking):
                 self.unclear += [(key, booking) for key in keys]
-            elif self._is_missing(booking, faculty_ids, activities):
+            elif self._is_missing_from_list(booking, faculty_ids, activities):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours:
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
@@ -500,10 +504,14 @@ class ListComparison:
                     keys.append((faculty_id, name_key(name)))
         return keys
 
-    def _is_missing(self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]) -> bool:
+    def _is_missing_from_list(
+        self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]
+    ) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
-        if not self._pairing.is_from_this_list(booking) or not (booking.is_active or self._is_open_denial(booking)):
+        if not self._pairing.is_from_this_list(booking) or not (
+            booking.is_active or self._is_unresolved_denial(booking)
+        ):
             return False
         if self._is_term_over:
             return False
@@ -514,7 +522,7 @@ class ListComparison:
         has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
         return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
 
-    def _is_open_denial(self, booking: TermBooking) -> bool:
+    def _is_unresolved_denial(self, booking: TermBooking) -> bool:
         open_denials = self._context.history.open_denials
         is_denial = booking.has_origin and booking.outcome.ending == DENIED
         return is_denial and (open_denials is None or booking.outcome.seq in open_denials)

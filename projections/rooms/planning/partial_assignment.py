@@ -28,7 +28,7 @@ class Assignment:
         self.rooms = [NO_ROOM] * len(problem.sections)
         self.unassigned = sum(1 << section for section, candidates in enumerate(problem.candidates) if candidates)
         self.users = [0] * len(problem.parts)
-        self._occupied_by_slot = [0] * len(problem.in_slot)
+        self._occupied_rooms_by_slot = [0] * len(problem.in_slot)
         self._undo_log: list[tuple[int, int]] = []
         for section, room in rooms:
             self._set(section, room)
@@ -37,7 +37,7 @@ class Assignment:
         """Return the section's candidates that are free. Its own room counts as occupied."""
         problem, occupied = self.problem, 0
         for slot in problem.slots[section]:
-            occupied |= self._occupied_by_slot[slot]
+            occupied |= self._occupied_rooms_by_slot[slot]
         free_rooms = problem.candidates[section] & ~occupied
         if free_rooms & problem.joined:
             free_rooms -= sum(
@@ -89,7 +89,7 @@ class Assignment:
         self.commit()
 
     def _set(self, section: int, room: int) -> None:
-        problem, occupied, bit = self.problem, self._occupied_by_slot, 1 << section
+        problem, occupied, bit = self.problem, self._occupied_rooms_by_slot, 1 << section
         for changed_room in (self.rooms[section], room):
             if changed_room == NO_ROOM:
                 self.unassigned ^= bit if problem.candidates[section] else 0

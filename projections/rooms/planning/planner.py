@@ -116,8 +116,8 @@ class _Planner:
         self._term, self._sections, self._movable_allocations = term, sections, movable
         self._ignore_order, self._reporter = ignore_order, reporter
         self._problem = PlanningProblem(TermRooms(term), sections, ())
-        self._rooms_in_order = self._assign_in_list_order()
-        self.served_in_order = sum(1 << section for section in self._rooms_in_order)
+        self._rooms_without_plan = self._assign_in_list_order()
+        self.served_in_order = sum(1 << section for section in self._rooms_without_plan)
         self._list_order = range(len(sections))
         self._largest_first_order = sorted(
             self._list_order, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
@@ -148,7 +148,7 @@ class _Planner:
             and not unordered.unassigned & self.served_in_order
         ):
             ordered_assignment = Assignment(self._problem, enumerate(unordered.rooms))
-            self._ordered_search(ordered_assignment).assign_by_priority(self._list_order)
+            self._create_ordered_search(ordered_assignment).assign_by_priority(self._list_order)
         ordered_assignment = self._improve_by_moving(ordered_assignment, ignores_order=False)
         best_assignment = max(
             self._improve_by_moving(unordered, ignores_order=True), ordered_assignment, key=_assigned_count
@@ -174,23 +174,23 @@ class _Planner:
 
     def _search_in_order(self) -> Assignment:
         """Add as many sections as possible to those that list order serves, preferring earlier ones."""
-        assignment = Assignment(self._problem, self._rooms_in_order.items())
+        assignment = Assignment(self._problem, self._rooms_without_plan.items())
         excluded_sections = unassignable_sections(assignment, self.served_in_order)
-        search = self._ordered_search(assignment)
+        search = self._create_ordered_search(assignment)
         search.maximize_assigned(
             unassigned_lower_bound(assignment, self.served_in_order, excluded_sections), excluded_sections
         )
         search.assign_by_priority(self._list_order)
         return assignment
 
-    def _ordered_search(self, assignment: Assignment) -> Search:
+    def _create_ordered_search(self, assignment: Assignment) -> Search:
         return Search(assignment, self.served_in_order, self._progress_callback(Phase.SEARCH, ignores_order=False))
 
     def _improve_by_moving(self, assignment: Assignment, *, ignores_order: bool) -> Assignment:
         """Add further sections by moving existing allocations, if that is allowed and needed."""
         if not self._movable_allocations or NO_ROOM not in assignment.rooms:
             return assignment
-        problem = self._problem_with_moves
+        problem = self._build_problem_with_moves
         extended_assignment = Assignment(problem, (*enumerate(assignment.rooms), *problem.homes.items()))
         order = self._largest_first_order if ignores_order else self._list_order
         assign_by_ejection_chains(
@@ -199,7 +199,7 @@ class _Planner:
         return extended_assignment
 
     @cached_property
-    def _problem_with_moves(self) -> PlanningProblem:
+    def _build_problem_with_moves(self) -> PlanningProblem:
         return PlanningProblem(
             TermRooms(self._term, self._movable_allocations), self._sections, self._movable_allocations
         )

@@ -79,7 +79,7 @@ class ImportPreview:
                 return resumed_preview
             replanned = self.run(wishes, term, options, out_of_time, progress, context=context)
             return replanned if replanned.assigned_count > resumed_preview.assigned_count else resumed_preview
-        if options.in_order or options.ignore_order or len(set(map(_is_section, wishes))) < 2:
+        if options.in_order or options.ignore_order or len(set(map(_is_plannable_section, wishes))) < 2:
             return self._run(wishes, term, options, planner, context)
         # Requests for several rooms are sent before the plan, so they could take the room of an earlier row.
         in_order = self._copy()._run(wishes, term, options._replace(in_order=True), planner, context)
@@ -128,7 +128,7 @@ class ImportPreview:
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
             seq=self._seq,
         )
-        room_counts = self._rooms_allocated(open_term, outcomes)
+        room_counts = self._count_allocated_rooms(open_term, outcomes)
         for booking in preview.withdrawn_bookings:
             dry_run.release(booking.transaction_id, booking.faculty_id)
         if preview.changed_rows:
@@ -148,7 +148,7 @@ class ImportPreview:
         kept_indexes = []
         for index in indexes:
             request = rows[index].wish
-            if not (request.keeps_room and _is_section(request)):
+            if not (request.keeps_room and _is_plannable_section(request)):
                 continue
             open_term = self._dry_run.term(term)
             if not is_suitable(request.room, request, open_term):
@@ -171,7 +171,7 @@ class ImportPreview:
         section_indexes = []
         for index in () if options.in_order else new_indexes:
             request = rows[index].wish
-            if _is_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
+            if _is_plannable_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
                 section_indexes.append(index)
         if not section_indexes:
             self._reserve_rows(rows, sent_indexes, term)
@@ -257,7 +257,7 @@ class ImportPreview:
             and rooms[room].seats < seats_during(requirements, times & remaining, term.calendar)
         ]
 
-    def _rooms_allocated(
+    def _count_allocated_rooms(
         self, term: Term, outcomes: Outcomes
     ) -> tuple[Counter[tuple[int, int]], Mapping[TransactionKey, int]]:
         """Count the allocated and held rooms of each program, and of each transaction."""
@@ -321,6 +321,6 @@ def _has_meetings(requirements: Requirements, calendar: TermCalendar | None) -> 
         return False
 
 
-def _is_section(request: ImportedRequest) -> bool:
+def _is_plannable_section(request: ImportedRequest) -> bool:
     """Return whether a request can be planned: it has meeting times and asks for one room."""
     return request.classrooms + request.labs == 1 and bool((request.fit or ANY).hours)

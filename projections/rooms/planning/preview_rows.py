@@ -20,7 +20,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import RowComparison
 from projections.rooms.planning.preview_results import PreviewRow, UnpairedBooking
 from projections.rooms.planning.row_changes import FACULTY, FieldChange
-from projections.rooms.planning.row_dates import without_past
+from projections.rooms.planning.row_dates import limit_row_from_today
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
 from projections.rooms.policies.best_fit import catalog_index
 from projections.rooms.state.outcomes import CONFIRMED
@@ -169,7 +169,7 @@ class RowPreparer:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
             requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
         if had_rooms:
-            requirements = without_past(requirements, calendar, since)
+            requirements = limit_row_from_today(requirements, calendar, since)
         if date_scope(calendar, since).is_default:
             requirements = requirements._replace(since=since)
         request = _with_dates(request, requirements, calendar)

@@ -85,9 +85,9 @@ class _Exchanges:
         self.changed: set[int] = set()
         self._undo_log: list[tuple[int, int]] = []
         self._pinned_sections = assignment.unmoved_allocations()
-        self._rooms_by_building = Counter[int]()
+        self._room_mask_by_building = Counter[int]()
         for room, building in enumerate(problem.building):
-            self._rooms_by_building[building] |= 1 << room
+            self._room_mask_by_building[building] |= 1 << room
         courses = defaultdict[tuple[int, int], _Course](_Course)
         self._course_by_section = [courses[section.faculty_id, section.program_id] for section in problem.sections]
         self.courses = list(courses.values())
@@ -125,7 +125,7 @@ class _Exchanges:
         candidates, rooms = self._problem.candidates, self._assignment.rooms
         candidate_buildings = [
             building_rooms
-            for building_rooms in self._rooms_by_building.values()
+            for building_rooms in self._room_mask_by_building.values()
             if all(candidates[section] & building_rooms for section in course.sections)
         ]
         for building_rooms in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
@@ -183,7 +183,7 @@ class _Exchanges:
             yield home_room
         by_count: dict[int, int] = {}
         for building, count in self._course_by_section[section].in_building.items():
-            by_count[count] = by_count.get(count, 0) | self._rooms_by_building[building]
+            by_count[count] = by_count.get(count, 0) | self._room_mask_by_building[building]
         areas = [by_count[count] for count in sorted(by_count, reverse=True)]
         for level in self._problem.levels[section]:
             remaining_rooms = level & room_mask

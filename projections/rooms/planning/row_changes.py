@@ -185,7 +185,9 @@ class RowMerger:
         """Return whether no amendment can make a change, which needs a new request instead."""
         if ROOMS in fields or FACULTY in fields or (SECTIONS in fields and not self._is_activated):
             return True
-        if self._is_activated or set(self._merged_needs(row, booking, fields)) <= set(booking.outcome.fit.needs):
+        if self._is_activated or set(self._merge_required_features(row, booking, fields)) <= set(
+            booking.outcome.fit.needs
+        ):
             return False
         if HOURS in fields or DATES in fields:  # the section might get a room without the new features
             return True
@@ -193,7 +195,7 @@ class RowMerger:
             row, booking, has_grown=SEATS in fields
         )
 
-    def _merged_needs(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
+    def _merge_required_features(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
         """Return the row's features, unless the list has no such column or they were changed by hand."""
         is_imported = row.request.has_stated_field(NEEDS) and row.origin.needs == booking.origin.needs
         if NEEDS in fields or (is_imported and NEEDS not in self.corrected_fields(booking)):
@@ -247,7 +249,9 @@ class RowMerger:
         )
         if SECTIONS in fields:
             amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
-        if self._is_activated and set(needs := self._merged_needs(row, booking, fields)) != set(current.needs):
+        if self._is_activated and set(needs := self._merge_required_features(row, booking, fields)) != set(
+            current.needs
+        ):
             amendment = amendment._replace(needs=needs)
         if HOURS not in fields and DATES not in fields:
             return amendment
@@ -265,7 +269,7 @@ class RowMerger:
         details = dict(current.details) | dict(_row_details(row, fields))
         return times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
-            needs=self._merged_needs(row, booking, fields),
+            needs=self._merge_required_features(row, booking, fields),
             wishes=requirements.wishes
             if row.request.has_stated_field("wishes")
             else requirements.wishes or current.wishes,

@@ -55,7 +55,7 @@ def with_new_times(
     )
 
 
-def without_past(row: Requirements, calendar: TermCalendar | None, since: str) -> Requirements:
+def limit_row_from_today(row: Requirements, calendar: TermCalendar | None, since: str) -> Requirements:
     """Limit a row that replaces an allocation to today onward, because the past meetings keep their rooms."""
     today = date_scope(calendar, since).first
     if today is None or calendar is None or not (row.weeks or row.first):

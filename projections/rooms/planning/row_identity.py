@@ -39,21 +39,21 @@ class RowIds:
         for booking in bookings:
             ids_by_section[booking.names, booking.origin.times.hours].add(booking.origin.row_id)
         known_ids = {booking.origin.row_id for booking in bookings} - {""}
-        self._have_shifted = False
+        self._have_ids_shifted = False
         for row in rows:
             own_ids = ids_by_section.get((row.names, row.origin.times.hours))
             if own_ids and row.origin.row_id in known_ids and row.origin.row_id not in own_ids:
-                self._have_shifted = True
+                self._have_ids_shifted = True
 
     def is_stable(self, row_id: str) -> bool:
         number = _LAST_NUMBER.search(row_id)
         is_row_number = number is not None and len(row_id) < 16 and int(number.group()) <= self._row_number_max
-        return bool(row_id) and not is_row_number and not self._have_shifted
+        return bool(row_id) and not is_row_number and not self._have_ids_shifted
 
     def stable_id(self, item: Listed) -> str | None:
         return item.origin.row_id if self.is_stable(item.origin.row_id) else None
 
-    def differ(self, row: Listed, booking: Listed) -> bool:
+    def are_different_sections(self, row: Listed, booking: Listed) -> bool:
         """Return whether their ids prove that a row and a booking are different sections."""
         row_id, old_id = row.origin.row_id, booking.origin.row_id
         return row_id != old_id and self.is_stable(row_id) and self.is_stable(old_id)
@@ -76,7 +76,7 @@ def _is_typo(name: str, other: str) -> bool:
     return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
 
 
-def is_resized(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
+def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
     """Return whether a course has become so short that it looks like an exam, or the reverse.
 
     An exam can have the hours and the id of its class, but it takes place neither in the first week nor weekly.

@@ -14,7 +14,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.planning.row_identity import RowIds, is_renamed, is_resized
+from projections.rooms.planning.row_identity import RowIds, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
 
 _CANDIDATES_MAX: Final = 50
@@ -87,20 +87,20 @@ class RowPairing:
         # The latest request explains why a row has no room.
         ended = [booking for booking in reversed(own) if not booking.is_active]
         others = [booking for booking in self._bookings if booking.is_active and not self.is_from_this_list(booking)]
-        self._pair_equal(active, lambda item: item.request.key, self._is_unchanged)
-        self._pair_equal(active, _weekly_key, self._is_unchanged)
-        self._pair_equal([*active, *others], _name_key, self._booking_matches_row)
-        self._pair_equal([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
+        self._pair_by_equal_key(active, lambda item: item.request.key, self._is_unchanged)
+        self._pair_by_equal_key(active, _weekly_key, self._is_unchanged)
+        self._pair_by_equal_key([*active, *others], _section_and_hours_key, self._booking_matches_row)
+        self._pair_by_equal_key([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
         ids = RowIds(all_rows, active) if self._unpaired_rows() else RowIds((), ())
         for bookings in (active, ended):
             if bookings is ended:
-                self._pair_equal(ended, _weekly_key, self._is_unchanged)
+                self._pair_by_equal_key(ended, _weekly_key, self._is_unchanged)
             self._pair_by_id(bookings, ids, includes_row_numbers=False)
-            self._pair_unique(bookings, _id_key)
-            self._pair_unique(bookings, _times_key)
+            self._pair_by_unique_key(bookings, _id_key)
+            self._pair_by_unique_key(bookings, _times_key)
             if bookings is active:
                 self._pair_cross_listed(active)
-            self._pair_matching(bookings, _weekly_key, _is_resized)
+            self._pair_unambiguous_matches(bookings, _weekly_key, _has_become_exam_or_course)
             self._pair_remaining(bookings)
         for bookings in (active, ended):
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
@@ -110,7 +110,7 @@ class RowPairing:
         self._mark_reused_ids(active, ids)
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
-        self._pair_matching(listed, ids.stable_id, _may_be_same_activity)
+        self._pair_unambiguous_matches(listed, ids.stable_id, _may_be_same_activity)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
@@ -122,7 +122,7 @@ class RowPairing:
         older_imports = (
             booking for booking in self._bookings if self.is_from_this_list(booking) and not booking.has_origin
         )
-        self._pair_unique([booking for booking in older_imports if booking.is_active], key)
+        self._pair_by_unique_key([booking for booking in older_imports if booking.is_active], key)
 
     def is_from_this_list(self, booking: TermBooking) -> bool:
         """Return whether this list made a booking, and may therefore change it."""
@@ -139,7 +139,9 @@ class RowPairing:
         row.booking = booking
         self.paired.add(booking)
 
-    def _pair_equal(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
+    def _pair_by_equal_key(
+        self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test
+    ) -> None:
         groups = defaultdict[Hashable, list[TermBooking]](list)
         for booking in self._unpaired_bookings(bookings):
             groups[key(booking)].append(booking)
@@ -163,7 +165,7 @@ class RowPairing:
                 group[0].append(row)
         return [group for group in groups.values() if group[0]]
 
-    def _pair_unique(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]) -> None:
+    def _pair_by_unique_key(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]) -> None:
         for rows, candidates in self._group_by_key(bookings, key):
             (row, *other_rows), (booking, *other_bookings) = rows, candidates
             # A section does not meet in a classroom and in a lab at once, so there the kind of room has changed.
@@ -185,7 +187,9 @@ class RowPairing:
                 for row in rows:
                     row.candidates = candidates
 
-    def _pair_matching(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
+    def _pair_unambiguous_matches(
+        self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test
+    ) -> None:
         """Pair a row with a booking that has its key if they pass the test, and neither passes it with another."""
         for rows, candidates in self._group_by_key(bookings, key):
             pairs = [
@@ -212,9 +216,9 @@ class RowPairing:
             is_stable = ids.is_stable(row.origin.row_id)
             return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
 
-        self._pair_matching(bookings, _row_id_key, is_match)
+        self._pair_unambiguous_matches(bookings, _row_id_key, is_match)
         # The rows of a section that meets in several rooms share its id.
-        self._pair_matching(
+        self._pair_unambiguous_matches(
             bookings, lambda item: _row_id_key(item) and (_row_id_key(item), item.origin.times), is_match
         )
 
@@ -233,7 +237,11 @@ class RowPairing:
         """Pair rows with a booking's displayed or first name, or with its course code, section and times."""
 
         def is_match(row: ListRow, booking: TermBooking) -> bool:
-            return row.names != booking.names and _is_same_activity(row, booking) and not ids.differ(row, booking)
+            return (
+                row.names != booking.names
+                and _is_same_activity(row, booking)
+                and not ids.are_different_sections(row, booking)
+            )
 
         def displayed_name_key(item: _Item) -> Hashable:
             return item.request.faculty_id, item.names[0] if isinstance(item, ListRow) else item.displayed_name
@@ -242,9 +250,11 @@ class RowPairing:
             request = item.request
             return request.faculty_id, course_key(request.program), (request.fit or ANY).group, item.origin.times
 
-        self._pair_matching(bookings, displayed_name_key, is_match)
-        self._pair_matching(bookings, lambda item: (item.request.faculty_id, item.request.names[0]), is_match)
-        self._pair_matching([booking for booking in bookings if booking.has_origin], code_key, is_match)
+        self._pair_unambiguous_matches(bookings, displayed_name_key, is_match)
+        self._pair_unambiguous_matches(
+            bookings, lambda item: (item.request.faculty_id, item.request.names[0]), is_match
+        )
+        self._pair_unambiguous_matches([booking for booking in bookings if booking.has_origin], code_key, is_match)
 
     def _pair_across_faculties(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Pair the rows that have passed to another faculty."""
@@ -258,10 +268,10 @@ class RowPairing:
 
         def has_left_faculty(row: ListRow, booking: TermBooking) -> bool:
             is_listed = booking.request.faculty_id in self.faculty_ids
-            return is_listed and is_same_section(row, booking) and not ids.differ(row, booking)
+            return is_listed and is_same_section(row, booking) and not ids.are_different_sections(row, booking)
 
-        self._pair_matching(bookings, ids.stable_id, is_same_section)
-        self._pair_matching(bookings, lambda item: (item.names, item.origin.times), has_left_faculty)
+        self._pair_unambiguous_matches(bookings, ids.stable_id, is_same_section)
+        self._pair_unambiguous_matches(bookings, lambda item: (item.names, item.origin.times), has_left_faculty)
 
     def _replace(self, rows: Iterable[ListRow], booking: TermBooking) -> None:
         self.paired.add(booking)
@@ -379,20 +389,20 @@ class _Successors:
         return has_name and has_size and overlaps
 
 
-def _is_resized(row: ListRow, booking: TermBooking) -> bool:
-    return not _is_same_activity(row, booking) and is_resized(row, booking, has_same_id=False)
+def _has_become_exam_or_course(row: ListRow, booking: TermBooking) -> bool:
+    return not _is_same_activity(row, booking) and has_become_exam_or_course(row, booking, has_same_id=False)
 
 
 def _may_be_same_activity(row: ListRow, booking: TermBooking) -> bool:
     """For a row with a booking's id, also accept a course that has become as short as an exam, or the reverse."""
-    return _is_same_activity(row, booking) or is_resized(row, booking, has_same_id=True)
+    return _is_same_activity(row, booking) or has_become_exam_or_course(row, booking, has_same_id=True)
 
 
 def _is_same_activity(row: ListRow, booking: TermBooking) -> bool:
     return is_short_event(row.origin.times) == is_short_event(booking.origin.times)
 
 
-def _name_key(item: _Item) -> Hashable:
+def _section_and_hours_key(item: _Item) -> Hashable:
     """Return a row's section and hours, or a booking's as they are now."""
     hours = item.origin.times.hours if isinstance(item, ListRow) else item.outcome.fit.hours
     return item.request.faculty_id, item.names, hours

@@ -60,7 +60,7 @@ class Search:
     def __init__(self, assignment: Assignment, required: int, goes_on: Callable[[int], bool]) -> None:
         self._assignment, self._required_sections, self._should_continue = assignment, required, goes_on
         self._random = Random(0).random
-        self._room_list = cache(lambda rooms: list(positions_in(rooms)))
+        self._cached_room_positions = cache(lambda rooms: list(positions_in(rooms)))
         self._placeable_count = sum(map(bool, assignment.problem.candidates))
         self._step_count = 0
 
@@ -162,7 +162,7 @@ class Search:
 
     def _least_contested_room(self, section: int) -> int:
         assignment = self._assignment
-        rooms = self._room_list(assignment.problem.candidates[section])
+        rooms = self._cached_room_positions(assignment.problem.candidates[section])
         best_room, fewest_blockers = NO_ROOM, len(assignment.rooms)
         for _ in range(ROOMS_SAMPLED):
             room = rooms[int(self._random() * len(rooms))]

@@ -125,7 +125,7 @@ def term_bookings(
     bookings = _build_bookings(state, term, outcomes, rows, history)
     bookings = [booking for booking in bookings if booking.outcome.seq not in history.undone]
     confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
-    bookings = [booking for booking in bookings if not _is_failed_change(booking, confirmed)]
+    bookings = [booking for booking in bookings if not _is_failed_replacement(booking, confirmed)]
     replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
     bookings = [
         booking
@@ -164,7 +164,7 @@ def _build_bookings(
     return bookings
 
 
-def _is_failed_change(booking: TermBooking, confirmed: Mapping[int, TermBooking]) -> bool:
+def _is_failed_replacement(booking: TermBooking, confirmed: Mapping[int, TermBooking]) -> bool:
     """Return whether a request got no rooms while the booking that it was to replace still had its own.
 
     The row then still stands for that booking, which must not count as missing.
@@ -196,10 +196,10 @@ class _OlderImports:
         if request.key not in self._imported_keys:
             # An id covers the row's preferences, of which the request has only those that exist.
             for wishes in {(), (request.fit or ANY).wishes, *self._preferences_by_course.get(request.course, ())}:
-                self._add_keys(request._replace(fit=request.fit and request.fit._replace(wishes=wishes)))
+                self._add_imported_keys(request._replace(fit=request.fit and request.fit._replace(wishes=wishes)))
         return request.key in self._imported_keys
 
-    def _add_keys(self, row: ImportedRequest) -> None:
+    def _add_imported_keys(self, row: ImportedRequest) -> None:
         """Add the ids under which a row, and any rows that are equal to it, were sent."""
         content = row.faculty_id, row.program, row.classrooms, row.labs, row.fit
         if content not in self._tried_contents:

@@ -58,8 +58,8 @@ def catalog_index(catalog: Catalog) -> CatalogIndex:
         buildings[catalog.building_at[position]].append(position)
     seats = sorted({room.seats for room in rooms.values()})
     return CatalogIndex(
-        everywhere=_search_area(catalog, list(rooms)),
-        buildings=[_search_area(catalog, positions) for positions in buildings],
+        everywhere=_build_search_area(catalog, list(rooms)),
+        buildings=[_build_search_area(catalog, positions) for positions in buildings],
         labs=_bitmask(position for position, room in rooms.items() if room.kind == LAB),
         joined=_bitmask(position for position, room in rooms.items() if room.parts),
         labelled=dict(labelled),
@@ -70,7 +70,7 @@ def catalog_index(catalog: Catalog) -> CatalogIndex:
     )
 
 
-def _search_area(catalog: Catalog, positions: Sequence[int]) -> RoomSearchArea:
+def _build_search_area(catalog: Catalog, positions: Sequence[int]) -> RoomSearchArea:
     return RoomSearchArea(
         _bitmask(positions), positions, sorted(positions, key=lambda position: catalog.rooms[position].seats)
     )
@@ -116,10 +116,10 @@ class _RoomPool:
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
         self._room_masks, self._orders_by_seats = catalog.bits, is_by_seats
-        self._preference_levels = [level for level in levels if level]
-        self._rooms = sum(self._preference_levels)
-        self._level_bit_strings = [
-            f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._preference_levels
+        self._room_masks_by_preference = [level for level in levels if level]
+        self._rooms = sum(self._room_masks_by_preference)
+        self._room_flags_by_preference_level = [
+            f"{level:0{len(catalog.rooms)}b}"[::-1] for level in self._room_masks_by_preference
         ]  # faster to index than an int
 
     def has_at_least(self, count: int, area: RoomSearchArea) -> bool:
@@ -132,7 +132,7 @@ class _RoomPool:
         if not count:
             return ranked_rooms
         used_space, order = 0, area.by_seats if self._orders_by_seats else area.positions
-        for level, flags in enumerate(self._level_bit_strings):
+        for level, flags in enumerate(self._room_flags_by_preference_level):
             for position in order:
                 if flags[position] == "1" and not self._room_masks[position] & used_space:
                     used_space |= self._room_masks[position]

@@ -51,7 +51,7 @@ class TeachingHours:
         """
         suggestions: list[OtherTime] = []
         suggested_hours: list[Hours] = []
-        for hours in self._shifted_hours(fit.hours):
+        for hours in self._candidate_shifted_hours(fit.hours):
             if any(hours_overlap(hours, other_hours) for other_hours in suggested_hours):
                 continue
             try:
@@ -65,7 +65,7 @@ class TeachingHours:
                     break
         return suggestions
 
-    def _shifted_hours(self, hours: Hours) -> Iterator[Hours]:
+    def _candidate_shifted_hours(self, hours: Hours) -> Iterator[Hours]:
         """Yield the meetings with all of them shifted alike: to start times in use first, then by half hours."""
         original_start = hours[0] % SLOTS_A_DAY
         starts = self._usual_starts.union(range(original_start % (_HOUR // 2), SLOTS_A_DAY, _HOUR // 2))

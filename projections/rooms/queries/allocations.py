@@ -244,12 +244,13 @@ class AllocationHistory:
                 once_upcoming |= upcoming
                 held_positions = version.overlapping(term_history, position) - (once_upcoming - upcoming)
                 periods += [
-                    self._room_period(row, held_position, start_versions.pop(held_position), version.seq)
+                    self._build_room_history_entry(row, held_position, start_versions.pop(held_position), version.seq)
                     for held_position in sorted(start_versions.keys() - held_positions)
                 ]
                 start_versions = dict.fromkeys(sorted(held_positions), version) | start_versions
             periods += [
-                self._room_period(row, held_position, start, None) for held_position, start in start_versions.items()
+                self._build_room_history_entry(row, held_position, start, None)
+                for held_position, start in start_versions.items()
             ]
         return sorted(periods, key=attrgetter("seq"))
 
@@ -459,7 +460,9 @@ class AllocationHistory:
         ids, calendar = term.catalog.ids, term.calendar_at(seq)
         return tuple(RoomPlacement(ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements)
 
-    def _room_period(self, row: int, position: int, start: _AllocationVersion, end_seq: int | None) -> Allocation:
+    def _build_room_history_entry(
+        self, row: int, position: int, start: _AllocationVersion, end_seq: int | None
+    ) -> Allocation:
         """Return the room-history entry for one period in which an allocation had the room at `position`.
 
         `end_seq` is the correction that ended the period, or None if no correction did.

@@ -53,11 +53,11 @@ class AllocationsFromExport:
     def __init__(self) -> None:
         self.terms: dict[str, TermAllocations] = {}
         """Terms by name, in opening order."""
-        self._faculties: dict[int, str] = {}
+        self._faculty_names_by_id: dict[int, str] = {}
         self._proposals: dict[Transaction, Mapping[str, Any]] = {}
         self._active_allocations: dict[Transaction, Allocation] = {}
         self._released_by_import: dict[Transaction, Allocation] = {}
-        self._placements: dict[str, ExportedPlacements] = {}
+        self._placements_by_term: dict[str, ExportedPlacements] = {}
 
     def apply_event(self, event: Mapping[str, Any]) -> None:
         """Apply the next event from `projections.rooms.history.export.EventExporter`, starting at sequence number 1."""
@@ -66,15 +66,15 @@ class AllocationsFromExport:
             case "TermOpened":
                 term = self.terms[body["term"]] = TermAllocations(body["term"], event["ts"], frozenset(), 0, 0)
                 term.set_catalog(body["rooms"])
-                self._placements[body["term"]] = ExportedPlacements(body["rooms"])
+                self._placements_by_term[body["term"]] = ExportedPlacements(body["rooms"])
             case "TermRelisted":
                 self.terms[body["term"]].set_catalog(body["rooms"])
                 self._rename(body["term"], body.get("renamed", {}))
-                self._placements[body["term"]].replace_catalog(body["rooms"], body.get("renamed", {}))
+                self._placements_by_term[body["term"]].replace_catalog(body["rooms"], body.get("renamed", {}))
             case "TermDated":
-                self._placements[body["term"]].set_dates(body, self.terms[body["term"]].allocations)
-            case "Corrected" if self._placements[body["term"]].needs_placements(body, self._active_allocations):
-                self._placements[body["term"]].correct(body, self._active_allocations, event["ts"])
+                self._placements_by_term[body["term"]].set_dates(body, self.terms[body["term"]].allocations)
+            case "Corrected" if self._placements_by_term[body["term"]].needs_placements(body, self._active_allocations):
+                self._placements_by_term[body["term"]].correct(body, self._active_allocations, event["ts"])
                 self._update_cancellations(event)
             case "Corrected":
                 changes_by_transaction: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
@@ -86,7 +86,7 @@ class AllocationsFromExport:
             case "TermClosed":
                 self._close(self.terms[body["term"]], event)
             case "FacultyRegistered":
-                self._faculties[body["faculty_id"]] = body["faculty"]
+                self._faculty_names_by_id[body["faculty_id"]] = body["faculty"]
             case "Reserved":
                 self._proposals[_transaction_key(body)] = body
             case "Confirmed":
@@ -114,7 +114,7 @@ class AllocationsFromExport:
         body = event["body"]
         for transaction in map(_transaction_key, body.get("amendments", ())):
             allocation = self._active_allocations[transaction]
-            if self._placements[body["term"]].is_cancelled(transaction):
+            if self._placements_by_term[body["term"]].is_cancelled(transaction):
                 _end_allocation(allocation, RELEASED, event, body["reason"])
             else:
                 allocation.state = CONFIRMED
@@ -135,7 +135,7 @@ class AllocationsFromExport:
         allocation = Allocation(
             term=proposal["term"],
             faculty_id=proposal["faculty_id"],
-            faculty=self._faculties[proposal["faculty_id"]],
+            faculty=self._faculty_names_by_id[proposal["faculty_id"]],
             program_id=proposal["program_id"],
             program=proposal["program"],
             transaction_id=proposal["transaction_id"],
@@ -152,7 +152,7 @@ class AllocationsFromExport:
             weeks=proposal.get("weeks", ()),
             also=tuple(proposal.get("also", ())),
         )
-        self._placements[allocation.term].confirm(proposal)
+        self._placements_by_term[allocation.term].confirm(proposal)
         self._active_allocations[_transaction_key(proposal)] = allocation
         self.terms[allocation.term].allocations.append(allocation)
 

@@ -52,8 +52,8 @@ class Availability:
         self.catalog, self.calendar = catalog, calendar
         self.other_terms: Sequence[str] = ()
         # Bitmasks of rooms by times. Many sections have the same times, which keeps these small.
-        self._used_rooms: defaultdict[Times, int] = defaultdict(int)
-        self._closed_rooms: defaultdict[Times, int] = defaultdict(int)
+        self._used_rooms_by_times: defaultdict[Times, int] = defaultdict(int)
+        self._closed_rooms_by_times: defaultdict[Times, int] = defaultdict(int)
 
     @classmethod
     def of(cls, history: RequestHistory, term: str) -> Availability:
@@ -63,21 +63,21 @@ class Availability:
         self = cls(term_history.catalog_at(seq), term_history.calendar_at(seq))
         occupancy = Occupancy(history, term_history, seq)
         for use in occupancy.other_uses:
-            (self._closed_rooms if use.holder is None else self._used_rooms)[use.times] |= (
+            (self._closed_rooms_by_times if use.holder is None else self._used_rooms_by_times)[use.times] |= (
                 use.rooms & self.catalog.every
             )
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             times = history.placed_times(row, position, seq)
-            self._used_rooms[times_within_term(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
+            self._used_rooms_by_times[times_within_term(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
         for position, times in term_history.closures_at(seq).items():
-            self._closed_rooms[times_within_term(self.calendar, times)] |= 1 << position
+            self._closed_rooms_by_times[times_within_term(self.calendar, times)] |= 1 << position
         return self
 
     def free_during(self, wanted: Times) -> int:
         """Return the bitmask of the rooms that are free at all these times."""
         free_mask = self.catalog.every
-        for times, rooms in (*self._used_rooms.items(), *self._closed_rooms.items()):
+        for times, rooms in (*self._used_rooms_by_times.items(), *self._closed_rooms_by_times.items()):
             if free_mask & rooms and times.overlaps(wanted):
                 free_mask &= ~rooms
         return free_mask
@@ -85,8 +85,8 @@ class Availability:
     def free_rooms_on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
         used_by_hour, closed_by_hour = (
-            self._room_masks_by_hour(self._used_rooms, day),
-            self._room_masks_by_hour(self._closed_rooms, day),
+            self._room_masks_by_hour(self._used_rooms_by_times, day),
+            self._room_masks_by_hour(self._closed_rooms_by_times, day),
         )
         free = [
             self.catalog.every & ~(used_rooms | closed_rooms)

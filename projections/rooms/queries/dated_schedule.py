@@ -108,8 +108,8 @@ class DatedSchedule:
     ) -> None:
         self.term, self.catalog, self.calendar = term, catalog, calendar
         self._history, self._today = history, today
-        self._positions = {room: position for position, room in enumerate(catalog.ids)}
-        self._terms = {name: _TermSchedule(history, name) for name in history.terms}
+        self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
+        self._schedules_by_term = {name: _TermSchedule(history, name) for name in history.terms}
         self._terms_by_day: dict[date, list[_TermSchedule]] = {}
 
     def covers(self, day: date) -> bool:
@@ -121,7 +121,9 @@ class DatedSchedule:
         meetings: list[ScheduledMeeting] = []
         closures: list[ScheduledClosure] = []
         for term in self._terms_on(day):
-            mask = translate_room_mask(self.catalog.bits[self._positions[room.id]], self.catalog, term.catalog)
+            mask = translate_room_mask(
+                self.catalog.bits[self._position_by_room_id[room.id]], self.catalog, term.catalog
+            )
             meetings += term.meetings_in(mask, day)
             closures += term.closures_of(mask, day)
         return RoomDay(sorted(meetings, key=_time_sort_key), closures)
@@ -143,10 +145,10 @@ class DatedSchedule:
 
     def _terms_on(self, day: date) -> list[_TermSchedule]:
         if day not in self._terms_by_day:
-            names = [self.term] if self.term in self._terms and self.covers(day) else []
+            names = [self.term] if self.term in self._schedules_by_term and self.covers(day) else []
             if self.calendar is not None:
                 names += terms_on(self._history, day, self.term, with_closed=day < self._today)
-            self._terms_by_day[day] = [self._terms[name] for name in dict.fromkeys(names)]
+            self._terms_by_day[day] = [self._schedules_by_term[name] for name in dict.fromkeys(names)]
         return self._terms_by_day[day]
 
 
@@ -160,7 +162,7 @@ class _TermSchedule:
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
 
     @cached_property
-    def _joined_positions(self) -> list[int]:
+    def _joined_room_positions(self) -> list[int]:
         return [position for position, room in enumerate(self.catalog.rooms) if room.parts]
 
     @cached_property
@@ -175,7 +177,7 @@ class _TermSchedule:
 
     def meetings_in(self, mask: int, day: date) -> Iterator[ScheduledMeeting]:
         term, catalog = self._term, self.catalog
-        joined = [position for position in self._joined_positions if catalog.bits[position] & mask]
+        joined = [position for position in self._joined_room_positions if catalog.bits[position] & mask]
         positions = [*positions_in(mask), *joined]
         rooms = {catalog.ids[position] for position in positions}
         rows: set[int] = set()
@@ -247,14 +249,16 @@ class _TermSchedule:
         for index in reversed(range(len(versions) - 1)):
             slots = self._room_slots_on(versions[index].placements, hours[index], day)
             for slot in slots:
-                if slot not in seen and (_is_single_date(requirements[index]) or self._needs_notice(row, slot, day)):
+                if slot not in seen and (
+                    _is_single_date(requirements[index]) or self._needs_change_notice(row, slot, day)
+                ):
                     when = Occurrence(day, slot.start, slot.end)
                     former_rooms = {other.position for other in slots if other.start == slot.start}
                     change = self._trace_meeting_change(row, when, hours[index:], former_rooms)
                     yield self._build_meeting(row, when, self.catalog.rooms[slot.position])._replace(change=change)
             seen.update(slots)
 
-    def _needs_notice(self, row: int, slot: _Slot, day: date) -> bool:
+    def _needs_change_notice(self, row: int, slot: _Slot, day: date) -> bool:
         """Return whether people may still look for a weekly meeting at its former room and time.
 
         That is not so long after a permanent change, or if the section never met there.

@@ -32,12 +32,12 @@ class EventFilter:
     ) -> None:
         self._history, self._room, self._day, self._faculty_id = history, room, day, faculty_id
         self._includes_day = cache(self._times_include_day)
-        self._positions: dict[str, set[int]] = {}
+        self._room_positions_by_term: dict[str, set[int]] = {}
         """The catalog positions of the matching rooms, for each term that can match."""
         for name, term in history.terms.items():
             calendar = term.calendar_at(history.seq)
             if day is None or (calendar is not None and day in calendar):
-                self._positions[name] = _overlapping_positions(term, room)
+                self._room_positions_by_term[name] = _overlapping_positions(term, room)
 
     def matches(self, seq: int) -> bool:
         history = self._history
@@ -49,18 +49,18 @@ class EventFilter:
         if note.type == TermDated.__name__ and self._day is not None and self._faculty_id is None:
             term = history.terms[dict(note.body)["term"]]
             old_calendar, calendar = term.calendar_at(seq - 1), term.calendar_at(seq)
-            if old_calendar is not None and calendar is not None and self._positions.get(term.name):
+            if old_calendar is not None and calendar is not None and self._room_positions_by_term.get(term.name):
                 return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
         return False
 
     def revised_requests(self, seq: int) -> Iterator[int]:
         """Yield the numbers of the requests that correction `seq` changed in a way that matches."""
-        for row in self._revised_rows.get(seq, ()):
+        for row in self._rows_by_correction.get(seq, ()):
             if self._is_candidate(row) and self._matches_revision(row, seq):
                 yield self._history.decided[row]
 
     @cached_property
-    def _revised_rows(self) -> dict[int, list[int]]:
+    def _rows_by_correction(self) -> dict[int, list[int]]:
         """The rows of the requests that each correction moved, amended or dismissed."""
         rows = defaultdict[int, list[int]](list)
         for row, versions in self._history.versions.items():
@@ -74,7 +74,7 @@ class EventFilter:
     def _rows_of_room(self) -> set[int]:
         """The rows of the requests that ever had the room."""
         rows: set[int] = set()
-        for name, positions in self._positions.items():
+        for name, positions in self._room_positions_by_term.items():
             term = self._history.terms[name]
             for position in positions:
                 rows.update(mark // 2 for mark in term.given.get(position, ()))
@@ -87,7 +87,7 @@ class EventFilter:
             return False
         if self._faculty_id not in (None, history.requester_of(row).faculty_id):
             return False
-        return history.term_of(row) in self._positions
+        return history.term_of(row) in self._room_positions_by_term
 
     def _matches_request_event(self, seq: int) -> bool:
         history = self._history
@@ -123,7 +123,7 @@ class EventFilter:
         """Return a request's times in each matching room. Without a room filter, None has all of its times."""
         history = self._history
         parameters = history.parameters_at(row, seq)
-        positions = self._positions[parameters.term]
+        positions = self._room_positions_by_term[parameters.term]
         times_by_room: dict[int | None, Times] = {
             position: times for position, times, _ in history.placements(row, seq) if position in positions
         }
@@ -138,7 +138,7 @@ class EventFilter:
     def _matches_closure(self, term: str, seq: int) -> bool:
         return self._faculty_id is None and any(
             change.seq == seq
-            and change.room in self._positions.get(term, ())
+            and change.room in self._room_positions_by_term.get(term, ())
             and self._includes_day(term, change.scope, False)
             for change in self._history.terms[term].closure_changes
         )

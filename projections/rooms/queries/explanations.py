@@ -106,7 +106,7 @@ def find_blocking_requests(
     for holder in holders:
         if past.is_occupying(holder, seq, requirements.times):
             for position in positions_in(catalog.bits[holder.position]):
-                occupants[position].append(_blocking_request(past, holder, requirements.times, seq))
+                occupants[position].append(_build_blocking_request(past, holder, requirements.times, seq))
     wanted_times = requested_times(past.terms[wish.term].calendar_at(seq), requirements.times)
     for use in other_uses:
         if use.holder is not None:
@@ -119,7 +119,7 @@ def find_blocking_requests(
         blockers = {occupant: None for position in positions_in(catalog.bits[room]) for occupant in occupants[position]}
         rooms_by_occupants[tuple(blockers)].append(catalog.ids[room])
     groups = [
-        UnavailableRooms(ids, sorted(blockers, key=_occupant_order)) for blockers, ids in rooms_by_occupants.items()
+        UnavailableRooms(ids, sorted(blockers, key=_occupant_sort_key)) for blockers, ids in rooms_by_occupants.items()
     ]
     return groups, len(distinct_rooms[shown_max:])
 
@@ -140,7 +140,7 @@ def _non_overlapping_rooms(catalog: Catalog, room_mask: int, parameters: Request
             yield position
 
 
-def _blocking_request(
+def _build_blocking_request(
     history: RequestHistory, holder: OccupiedRoom, requested_hours: Hours, seq: int
 ) -> BlockingRequest:
     """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
@@ -184,7 +184,7 @@ def _blocker_at(history: RequestHistory, row: int, spans: tuple[Span, ...]) -> B
     )
 
 
-def _occupant_order(occupant: BlockingRequest) -> tuple[Hours, int]:
+def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request
 
 

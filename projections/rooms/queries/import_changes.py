@@ -13,7 +13,7 @@ from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import CONFIRMED, DENIED, KINDS, RELEASED, RESULTS, RequestHistory
 from projections.rooms.queries.pending_decisions import names_of_row
-from projections.rooms.queries.undo import UndoRefused, reversal_to
+from projections.rooms.queries.undo import UndoRefused, build_reversal_to_event
 
 
 class UndoAction(StrEnum):
@@ -115,11 +115,11 @@ class _ImportReader:
                 self.seqs.add(seq)
             elif attribution.undone_import_id == import_id:
                 self._undo_seqs.add(seq)
-        self._later_sections: set[tuple[str, int, str, bool]] = set()
+        self._sections_booked_since_import: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
         for row in range(history.row_count_until(min(self.seqs, default=history.seq)), len(history.decided)):
             if history.result_of(row) == CONFIRMED and history.decided[row] not in self.seqs:
-                self._later_sections.update(self._section_keys(row))
+                self._sections_booked_since_import.update(self._section_keys(row))
 
     def affected_rows(self) -> list[int]:
         history = self._history
@@ -136,23 +136,23 @@ class _ImportReader:
             return
         ended_seq = history.ended[row]
         if ended_seq in self.seqs:
-            is_booked_again = not self._later_sections.isdisjoint(self._section_keys(row))
+            is_booked_again = not self._sections_booked_since_import.isdisjoint(self._section_keys(row))
             obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
             yield self._build_change(UndoAction.REINSTATE, row, obstacle)._replace(released_seq=ended_seq)
         version_seqs = [version.seq for version in history.versions.get(row, ())]
         first_seq = next((seq for seq in version_seqs if seq in self.seqs), None)
         if first_seq is None or not self._undo_seqs.isdisjoint(version_seqs):
             return
-        if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since(row):
+        if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since_import(row):
             yield self._build_change(UndoAction.REVERSE, row, Obstacle.CHANGED_SINCE)
             return
-        amendment, moves = reversal_to(history, row, first_seq - 1)
+        amendment, moves = build_reversal_to_event(history, row, first_seq - 1)
         if amendment is not None or moves:
             current, former = history.placements(row, history.seq), history.placements(row, first_seq - 1)
             change = self._build_change(UndoAction.REVERSE, row)
             yield change._replace(amendment=amendment, moves=moves, current=current, former=former)
 
-    def _is_changed_since(self, row: int) -> bool:
+    def _is_changed_since_import(self, row: int) -> bool:
         """Return whether a booking differs from how the import left it. A change that was undone does not count."""
         history = self._history
         version_seqs = [version.seq for version in history.versions.get(row, ())]
@@ -170,7 +170,7 @@ class _ImportReader:
             yield self._build_change(UndoAction.DISMISS, row)
         if result not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
             return
-        is_changed = ended_seq or self._is_changed_since(row)
+        is_changed = ended_seq or self._is_changed_since_import(row)
         change = self._build_change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_changed else None)
         origin = Origin.from_stored((history.parameters_at(row, 0).fit or ANY).origin)
         # An origin names each earlier request by the event that confirmed it.

@@ -99,13 +99,13 @@ def pending_decisions(
         return PendingDecisions()
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
-    candidates = [_denied_section(history, row, availability) for row in open_denials(history, term)]
-    candidates += [_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
+    candidates = [_build_denied_section(history, row, availability) for row in open_denials(history, term)]
+    candidates += [_build_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
     candidates += _cross_term_collisions(history, term)
     candidates += [
         pending_section
         for section in query.over_capacity_sections()
-        if (pending_section := _over_capacity_section(section, availability, remaining_times))
+        if (pending_section := _build_over_capacity_section(section, availability, remaining_times))
     ]
     upcoming_sections = (
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
@@ -198,10 +198,12 @@ def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int)
     overlapping_denials = [denial for denial in denials if times[denial].overlaps(times[row])]
     if (history.parameters_at(row, 0).fit or ANY).origin:
         return overlapping_denials
-    return overlapping_denials or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
+    return (
+        overlapping_denials or [denial for denial in denials if not _were_imported_together(history, denial, row)][-1:]
+    )
 
 
-def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
+def _were_imported_together(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
     """Estimate whether two requests without an origin were imported together."""
     gap_us = history.ts_us(history.decided[later_row]) - history.ts_us(history.decided[earlier_row])
     ids = map(history.transaction_id, (earlier_row, later_row))
@@ -226,7 +228,7 @@ def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterat
     )
 
 
-def _pending_row(history: RequestHistory, row: int, kind: str, dated_times: DatedTimes) -> PendingSection:
+def _pending_section_from_row(history: RequestHistory, row: int, kind: str, dated_times: DatedTimes) -> PendingSection:
     return PendingSection(
         kind=kind,
         request=history.decided[row],
@@ -238,9 +240,11 @@ def _pending_row(history: RequestHistory, row: int, kind: str, dated_times: Date
     )
 
 
-def _denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
+def _build_denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
     hours = history.hours(row)
-    section = _pending_row(history, row, NO_ROOM, DatedTimes(Times.of(hours), hours, availability.calendar))
+    section = _pending_section_from_row(
+        history, row, NO_ROOM, DatedTimes(Times.of(hours), hours, availability.calendar)
+    )
     return section._replace(is_denied=True, is_unsatisfiable=row in history.unsatisfiable)
 
 
@@ -255,14 +259,14 @@ def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[Pendi
         uses = (use for room in positions_in(catalog.bits[holder.position]) for use in uses_by_room.get(room, ()))
         for use in dict.fromkeys(use for use in uses if dated_times.times.overlaps(use.times)):
             meetings = dated_times._replace(stored=dated_times.stored & whole_meetings(dated_times.hours, use.times))
-            yield _pending_row(history, holder.row, COLLISION, meetings)._replace(
+            yield _pending_section_from_row(history, holder.row, COLLISION, meetings)._replace(
                 room=catalog.rooms[holder.position],
                 other_term=use.term,
                 other_name="" if use.holder is None else names_of_row(history, use.holder.row)[0],
             )
 
 
-def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes) -> PendingSection:
+def _build_pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes) -> PendingSection:
     return PendingSection(
         kind=kind,
         request=section.request,
@@ -274,14 +278,14 @@ def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes)
     )
 
 
-def _unplaced_section(shortage: RoomShortage, remaining_times: Times) -> PendingSection:
+def _build_unplaced_section(shortage: RoomShortage, remaining_times: Times) -> PendingSection:
     section, when, grant = shortage
     has_room = any(dated_times.times.overlaps(remaining_times) for _, dated_times in section.placements)
-    pending_section = _pending_section(SOME_DATES if has_room else NO_ROOM, section, when)
+    pending_section = _build_pending_section(SOME_DATES if has_room else NO_ROOM, section, when)
     return pending_section._replace(granted=grant) if has_room and grant > 1 else pending_section
 
 
-def _over_capacity_section(
+def _build_over_capacity_section(
     section: PlacedSection, availability: Availability, remaining_times: Times
 ) -> PendingSection | None:
     """Describe the smallest room that the section still outgrows, with the room that an amendment would choose."""
@@ -305,7 +309,9 @@ def _over_capacity_section(
         catalog, free_mask & catalog.rooms_open_to(section.faculty_id), 1 - labs, labs, False, requirements
     )
     larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
-    return _pending_section(OVER_CAPACITY, section, dated_times)._replace(fit=requirements, room=room, larger=larger)
+    return _build_pending_section(OVER_CAPACITY, section, dated_times)._replace(
+        fit=requirements, room=room, larger=larger
+    )
 
 
 def _pending_closures(query: PlacementQuery, today: date, remaining_times: Times) -> Iterator[PendingClosure]:

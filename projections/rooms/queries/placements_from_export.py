@@ -44,7 +44,9 @@ class ExportedPlacements:
 
     def confirm(self, proposal: _Body) -> Requirements:
         """Record and return the requirements of a confirmed request, given the body of its `Reserved` event."""
-        requirements = self._requirements[_transaction_key(proposal)] = Requirements(**_requirement_values(proposal))
+        requirements = self._requirements[_transaction_key(proposal)] = Requirements(
+            **_parse_requirement_fields(proposal)
+        )
         return requirements
 
     def set_dates(self, body: _Body, allocations: Iterable[Allocation]) -> None:
@@ -119,12 +121,12 @@ def _parse_period(body: _Body) -> tuple[Hours, Weeks]:
 
 
 def _parse_amendment(body: _Body) -> Amended:
-    values = _requirement_values(body)
+    values = _parse_requirement_fields(body)
     seats, hours, weeks = (values.pop(name) for name in ("seats", "hours", "weeks"))
     return Amended(*_transaction_key(body), seats, hours, weeks, tuple(values.items()))
 
 
-def _requirement_values(body: _Body) -> dict[str, Any]:
+def _parse_requirement_fields(body: _Body) -> dict[str, Any]:
     """Reverse `Requirements.to_message_fields` for the fields that a body has. An empty value means the default."""
     return {
         name: _PARSERS.get(name, _to_tuples)(value) if value else Requirements._field_defaults[name]

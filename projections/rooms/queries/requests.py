@@ -138,11 +138,11 @@ class RequestQuery:
     def lifecycle_of(self, number: int, today: date | None = None) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
         row = self._history.row_of(number)
-        return None if row is None else self._lifecycle(row, today)
+        return None if row is None else self._build_lifecycle(row, today)
 
     def find_by_id(self, transaction_id: str, today: date | None = None) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
-        return [self._lifecycle(row, today) for row in self._history.rows_with_id(transaction_id)]
+        return [self._build_lifecycle(row, today) for row in self._history.rows_with_id(transaction_id)]
 
     def numbers_by_id(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
         """Return the number of the first request with each of these ids, by faculty id and transaction id."""
@@ -175,10 +175,10 @@ class RequestQuery:
         rows = history.row_count_until(history.seq if before is None else before - 1)
         matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
         if text:
-            matching_rows = filter(self._text_predicate(fold_for_search(text)), matching_rows)
-        return [self._lifecycle(row, today) for row in islice(matching_rows, limit)]
+            matching_rows = filter(self._build_text_filter(fold_for_search(text)), matching_rows)
+        return [self._build_lifecycle(row, today) for row in islice(matching_rows, limit)]
 
-    def _text_predicate(self, search_text: str) -> Callable[[int], bool]:
+    def _build_text_filter(self, search_text: str) -> Callable[[int], bool]:
         """Return a test of whether a row's names or details contain a text."""
         history = self._history
 
@@ -227,7 +227,7 @@ class RequestQuery:
             if not search_text or is_named(requester, requirements.group, requirements.also):
                 yield row
 
-    def _lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
+    def _build_lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
         history = self._history
         requester, parameters, selection, program = (
             history.requester_of(row),

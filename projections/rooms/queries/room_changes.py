@@ -25,8 +25,8 @@ class RoomChanges:
 
     def __init__(self, history: RequestHistory) -> None:
         self._history = history
-        self._read_seq = self._complete_after_seq = history.seq
-        self._changed_seq: dict[str, dict[str, int]] = {}
+        self._last_read_seq = self._complete_after_seq = history.seq
+        self._last_change_seq_by_room: dict[str, dict[str, int]] = {}
         """The last event that affected each room, by term and room id, if it came after `_complete_after_seq`."""
 
     def changed_since(self, seq: int, term: str, among: Iterable[str] | None = None) -> set[str] | None:
@@ -34,22 +34,22 @@ class RoomChanges:
         self._read_new_events()
         if seq < self._complete_after_seq:
             return None
-        changed_seq = self._changed_seq.get(term, {})
+        changed_seq = self._last_change_seq_by_room.get(term, {})
         return {room for room in (changed_seq if among is None else among) if changed_seq.get(room, 0) > seq}
 
     def _read_new_events(self) -> None:
-        history, previous_seq = self._history, self._read_seq
-        self._read_seq = history.seq
+        history, previous_seq = self._history, self._last_read_seq
+        self._last_read_seq = history.seq
         rows = self._last_events_after(previous_seq)
         if rows is None:
             self._complete_after_seq = history.seq
-            self._changed_seq.clear()
+            self._last_change_seq_by_room.clear()
             return
         for row, seq in rows.items():
             term = history.terms[history.term_of(row)]
             room_mask = term.catalog.mask(placement.room for placement in history.placements(row, seq))
             for affected in (term, *overlapping_terms(history, term, history.seq)):
-                changed_seq, ids = self._changed_seq.setdefault(affected.name, {}), affected.catalog.ids
+                changed_seq, ids = self._last_change_seq_by_room.setdefault(affected.name, {}), affected.catalog.ids
                 for position in positions_in(translate_room_mask(room_mask, term.catalog, affected.catalog)):
                     changed_seq[ids[position]] = max(seq, changed_seq.get(ids[position], 0))
 

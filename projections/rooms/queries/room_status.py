@@ -169,13 +169,13 @@ class RoomStatusQuery:
             if (changed_rooms := self.changes.changed_since(min(seq, latest_seq), term)) is not None:
                 rooms = {**latest_rooms, **{room: rooms[room] for room in changed_rooms}}
         rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms, today))
-        for state_elsewhere in self._otherwise_used_rooms(term_history, seq, hours, today, with_past):
+        for state_elsewhere in self._other_term_and_past_uses(term_history, seq, hours, today, with_past):
             if rooms[state_elsewhere.room.id].state == FREE:
                 rooms[state_elsewhere.room.id] = state_elsewhere
         self._last_computation = (term, hours, today, with_past), seq, rooms
         return list(rooms.values())
 
-    def _otherwise_used_rooms(
+    def _other_term_and_past_uses(
         self, term: TermRoomHistory, seq: int, hours: Hours, today: date | None, with_past: bool
     ) -> Iterator[RoomState]:
         """Yield the state of each room that another term uses, or with `with_past` that a released request used."""

@@ -24,7 +24,7 @@ from projections.rooms.queries.explanations import (
 )
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.pending_decisions import open_denials
-from projections.rooms.queries.upcoming import remaining_request, searched_hours
+from projections.rooms.queries.upcoming import remaining_requirements, searched_hours
 
 ROWS_MAX: Final = 10
 MOVES_MAX: Final = 2
@@ -94,7 +94,7 @@ def shortfall_of(
 ) -> Shortfall:
     """Return the details for the request with this number, given its explanation. Raises KeyError if it is unknown.
 
-    With `today`, the remedies are for the meetings from that day on (see `remaining_request`).
+    With `today`, the remedies are for the meetings from that day on (see `remaining_requirements`).
     """
     row = history.row_of(number)
     if row is None:
@@ -176,9 +176,9 @@ class _Remedies:
         self._catalog = self._occupancy.catalog
         self._calendar, self._today = history.terms[self._parameters.term].calendar_at(history.seq), today
         if today is not None:
-            self._requirements = remaining_request(self._requirements, self._calendar, today)
+            self._requirements = remaining_requirements(self._requirements, self._calendar, today)
         self._times = self._times_at(self._requirements.hours)
-        self._free_mask = self._occupancy.free_rooms(self._faculty_id, self._times)
+        self._free_room_mask = self._occupancy.free_rooms(self._faculty_id, self._times)
 
     def _times_at(self, hours: Hours) -> Hours:
         """Return the meetings that the request would have if it were sent again now with these weekly hours."""
@@ -193,18 +193,18 @@ class _Remedies:
     def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
         requirements = self._requirements
-        if self._was_served_later():
+        if self._got_rooms_later():
             return
-        if rooms := self._choose_rooms(requirements, self._free_mask):
+        if rooms := self._choose_rooms(requirements, self._free_room_mask):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
             return
         if self._parameters.classrooms + self._parameters.labs == 1:
-            yield from self._move_remedies()
+            yield from self._find_move_remedies()
         if requirements.hours and not requirements.dates:
             yield from self._other_times()
         for seats in reversed(catalog_index(self._catalog).seats):
             if 0 < seats < requirements.seats and (
-                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free_mask)
+                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free_room_mask)
             ):
                 yield Remedy(RemedyKind.FEWER_SEATS, rooms, seats=seats)
                 break
@@ -213,10 +213,10 @@ class _Remedies:
                 requirements._replace(
                     needs=tuple(other_need for other_need in requirements.needs if other_need != need)
                 ),
-                self._free_mask,
+                self._free_room_mask,
             ):
                 yield Remedy(RemedyKind.WITHOUT_FEATURE, rooms, feature=need)
-        if rooms := self._choose_rooms(requirements, self._free_mask, partial=True):
+        if rooms := self._choose_rooms(requirements, self._free_room_mask, partial=True):
             yield Remedy(RemedyKind.FEWER_ROOMS, rooms)
 
     def _other_times(self) -> Iterator[Remedy]:
@@ -227,7 +227,7 @@ class _Remedies:
             free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(without_weeks(hours)))
             yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 
-    def _was_served_later(self) -> bool:
+    def _got_rooms_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
         history, requester = self._history, self._history.requester_of(self._request_row)
         requester_indexes = {number for number, other in enumerate(history.askers.values) if other[:2] == requester[:2]}
@@ -262,7 +262,7 @@ class _Remedies:
     def _room_names(self, selection: RoomSelection | None) -> Sequence[str]:
         return [self._catalog.ids[position] for rooms in selection or () for position in rooms]
 
-    def _move_remedies(self) -> Iterator[Remedy]:
+    def _find_move_remedies(self) -> Iterator[Remedy]:
         """Yield moves of one confirmed allocation to a free room, after which the request fits into its old room."""
         catalog, history = self._catalog, self._history
         conflicting_occupants = list(self._occupancy.conflicting_occupants(self._times))
@@ -277,17 +277,20 @@ class _Remedies:
             vacated_rooms = catalog.bits[holder.position] & ~shared_rooms & catalog.rooms_open_to(self._faculty_id)
             if (
                 holder.waits
-                or not available_rooms(catalog, self._free_mask | vacated_rooms, self._requirements) & ~self._free_mask
+                or not available_rooms(catalog, self._free_room_mask | vacated_rooms, self._requirements)
+                & ~self._free_room_mask
             ):
                 continue
-            rooms = self._choose_rooms(self._requirements, self._free_mask | vacated_rooms)
-            if rooms and (destination := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
+            rooms = self._choose_rooms(self._requirements, self._free_room_mask | vacated_rooms)
+            if rooms and (
+                destination := self._find_replacement_room(holder, catalog.bits[catalog.ids.index(rooms[0])])
+            ):
                 name = display_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
                 yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=destination[0])
                 if not (moves_left := moves_left - 1):
                     return
 
-    def _other_room(self, holder: OccupiedRoom, excluded_rooms: int) -> Sequence[str]:
+    def _find_replacement_room(self, holder: OccupiedRoom, excluded_rooms: int) -> Sequence[str]:
         """Return the room, if any, that a correction would choose for an occupant, other than `excluded_rooms`."""
         room, requirements = self._catalog.rooms[holder.position], self._history.parameters_of(holder.row).fit or ANY
         if not (requirements.seats or requirements.needs or requirements.wishes):

@@ -234,7 +234,7 @@ def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[in
     return requests
 
 
-def section_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
+def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
     requests: dict[str, list[int]] = {}
     for row in _active_rows(history, term):

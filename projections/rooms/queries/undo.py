@@ -66,7 +66,7 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
         room: current_closures.get(room, NEVER) | scope if is_closing else current_closures.get(room, NEVER) - scope
         for room, (is_closing, scope) in scopes.items()
     }
-    _check_positions(term, seq, closures)
+    _check_room_positions_unchanged(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
     changes = tuple(
         change
@@ -116,7 +116,7 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
         raise _conflict_error(seq, term.date_change_seqs[-1], "moved week 1 of the term")
 
 
-def reversal_to(
+def build_reversal_to_event(
     history: RequestHistory, row: int, seq: int
 ) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
     """Return the amendment and changes of an exact correction that returns a request to its state after event `seq`."""
@@ -144,7 +144,7 @@ def _amendment_between(
     return Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
 
 
-def _check_positions(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
+def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
     """Raise UndoRefused if a new room list has other rooms at these positions, as it may in a term without requests."""
     for room in rooms:
         name = term.catalog_at(seq).ids[room]

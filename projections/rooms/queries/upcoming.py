@@ -47,7 +47,7 @@ def first_remaining_day(hours: Hours, calendar: TermCalendar | None, today: date
     return tomorrow if requested_times(calendar, hours).overlaps(calendar.days(tomorrow)) else today
 
 
-def remaining_request(requirements: Requirements, calendar: TermCalendar | None, today: date) -> Requirements:
+def remaining_requirements(requirements: Requirements, calendar: TermCalendar | None, today: date) -> Requirements:
     """Return the requirements that request a denied section's meetings from `today` on, or all if none remains.
 
     Stated weeks, days and dates are booked even if they are over, so they have to be cut short.

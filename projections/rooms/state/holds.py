@@ -94,7 +94,7 @@ class Holds:
         self._active_count -= 1
         self._ended_count += 1
         if self._ended_count > self._active_count + _ENDED_SLACK:
-            self._forget_ended()
+            self._drop_ended_from_heap()
         return hold
 
     def holds_in_term(self, term: Term) -> list[Hold]:
@@ -137,7 +137,7 @@ class Holds:
             heappush(self._deadline_heap, entry)
         return [hold for _, _, hold in due_entries]
 
-    def _forget_ended(self) -> None:
+    def _drop_ended_from_heap(self) -> None:
         self._deadline_heap = [entry for entry in self._deadline_heap if not entry[2].ended]
         heapify(self._deadline_heap)
         self._ended_count = 0

@@ -42,7 +42,7 @@ TransactionKey = tuple[int, str | bytes]
 """The faculty id and request id that identify a transaction."""
 
 
-def _key_order(key: TransactionKey) -> bytes:
+def _transaction_sort_key(key: TransactionKey) -> bytes:
     return transaction_lookup_key(*key)
 
 
@@ -56,7 +56,7 @@ class SplitAllocation(NamedTuple):
 def _splits_to_plain(splits: Mapping[TransactionKey, SplitAllocation]) -> tuple[Any, ...]:
     return tuple(
         (key, tuple(map(Placement.to_plain, splits[key].placements)), splits[key].is_weekly)
-        for key in sorted(splits, key=_key_order)
+        for key in sorted(splits, key=_transaction_sort_key)
     )
 
 
@@ -498,7 +498,7 @@ class Term:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""
         if self.calendar is None and not (self.split or self.closures or self.requested or self.reinstatable):
             return ()
-        requested = sorted(self.requested, key=_key_order)
+        requested = sorted(self.requested, key=_transaction_sort_key)
         return (
             None if self.calendar is None else self.calendar.to_plain(),
             _splits_to_plain(self.split),

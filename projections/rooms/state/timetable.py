@@ -141,7 +141,7 @@ class Timetable:
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
         week_entries = (
-            (*self._week_entries(hours), self._rooms_in_any_week)
+            (*self._occupancy_maps_for_weeks(hours), self._rooms_in_any_week)
             if weeks_in(hours)
             else (self._rooms_by_week_and_slot[0],)
         )
@@ -158,7 +158,7 @@ class Timetable:
             return 0
         if not self._is_indexed(hours):
             return self.vacate_during(rooms, requested_times(self.calendar, hours))
-        for by_slot in self._week_entries(hours):
+        for by_slot in self._occupancy_maps_for_weeks(hours):
             for slot in slots(hours):
                 assert by_slot[slot] & rooms == rooms, "an allocation released a room that it does not have"
                 by_slot[slot] ^= rooms
@@ -179,7 +179,7 @@ class Timetable:
         self.rooms ^= unused_rooms
         return unused_rooms
 
-    def _week_entries(self, hours: Hours) -> Sequence[dict[int, int]]:
+    def _occupancy_maps_for_weeks(self, hours: Hours) -> Sequence[dict[int, int]]:
         """Return the occupancy map (time slot to rooms) of each term week in which the meetings take place."""
         return [self._rooms_by_week_and_slot[week] for week in each_week(weeks_in(hours)) or (0,)]
 

@@ -310,7 +310,7 @@ class WriteModel:
         if not replaced_catalogs or replaced_catalogs[-1][0] < seq:
             return term.catalog
         _, catalog_id = replaced_catalogs[bisect_left(replaced_catalogs, (seq,))]
-        return _unpacked_catalog(self.catalogs[catalog_id])
+        return _unpack_catalog(self.catalogs[catalog_id])
 
     def _catalog_rows(self, catalog_id: str) -> CatalogRows:
         return CatalogRows(*msgpack.unpackb(self.catalogs[catalog_id], use_list=False))
@@ -323,14 +323,14 @@ class WriteModel:
         self.sessions.open_scope(term.number)
         if events.is_operator(event.actor):  # such a term counts against no faculty's quota
             term.is_listed, term.opener = True, ()
-            self._store_command(event, TermCommandOutcome(seq, term.number, record.catalog_id))
+            self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, record.catalog_id))
 
     def _on_term_relisted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         number, catalog_id, listed_id, _ = body
         term = self._terms_by_number[number]
         self.replaced_catalogs.setdefault(number, []).append((seq, term.catalog.catalog_id))
         term.replace_catalog(self.catalog(catalog_id))
-        self._store_command(event, TermCommandOutcome(seq, number, listed_id))
+        self._store_admin_outcome(event, TermCommandOutcome(seq, number, listed_id))
 
     def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number[body[0]]
@@ -341,7 +341,7 @@ class WriteModel:
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
         self.link_overlapping_terms(term)
         if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
-            self._store_command(event, TermCommandOutcome(seq, term.number, None))
+            self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None))
 
     def _on_corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         record = events.Corrected._make(body)
@@ -369,9 +369,9 @@ class WriteModel:
         reopened_mask = sum(1 << room for room in closures) ^ closed_mask
         limited_closures = {room: times for room, times in closures.items() if times and times != ALWAYS}
         term.correct(room_changes, closed_mask, reopened_mask, split, limited_closures)
-        self._store_command(event, TermCommandOutcome(seq, term.number, None, record.changes))
+        self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None, record.changes))
 
-    def _store_command(self, event: Event, outcome: TermCommandOutcome) -> None:
+    def _store_admin_outcome(self, event: Event, outcome: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
         self.sessions.add(
             outcome.term, admin_command_key(event.actor, event.request_id), outcomes.pack_admin_outcome(outcome)
@@ -503,7 +503,7 @@ class WriteModel:
 
 
 @lru_cache(maxsize=8)
-def _unpacked_catalog(packed: bytes) -> Catalog:
+def _unpack_catalog(packed: bytes) -> Catalog:
     """Rebuild a stored catalog. Cached, because an import that is sent again repeats thousands of requests."""
     return Catalog.from_rows(CatalogRows(*msgpack.unpackb(packed, use_list=False)))
 

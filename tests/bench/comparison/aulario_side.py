@@ -152,7 +152,7 @@ def _send(config: ClusterConfig, requests: Sequence[RequestToSend], numbers: ran
 def _connect(config: ClusterConfig, faculty: FacultyConfig, context: sockets.Context) -> FacultyConnection:
     security = security_of(config, principals.program(faculty.id))
     return FacultyConnection(
-        sockets.pipelined_dealer(context, faculty.endpoint, principals.faculty(faculty.id), security)
+        sockets.connect_pipelined_dealer(context, faculty.endpoint, principals.faculty(faculty.id), security)
     )
 
 

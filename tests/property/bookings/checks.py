@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from es.log.snapshot import state_digest
-from ops.rooms.services.calendar_events import dated_events
+from ops.rooms.services.calendar_events import build_dated_events
 from ops.rooms.services.calendar_sections import select_sections
 from ops.rooms.services.timetable import timetable_row
 from ops.text.translations import get_translations
@@ -137,7 +137,7 @@ def _feed_facts(campus, term):
     sections, found = select_sections(campus.history, term), set()
     for section in sections.sections:
         name = section.id.partition("-")[0]
-        for event in dated_events(sections, section):
+        for event in build_dated_events(sections, section):
             for room in () if event.is_cancelled else event.rooms:
                 found.update((*fact, name) for fact in facts(room, Meeting(event.day, *event.time or (0, 1440))))
     return found

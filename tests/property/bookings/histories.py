@@ -22,7 +22,7 @@ from unittest.mock import patch
 
 from nodes.config.today import NOW_VARIABLE
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.rooms.services.correction_effects import DryRun, applied_effects, dry_run, pin_to_preview
+from ops.rooms.services.correction_effects import DryRun, applied_effects, dry_run, require_previewed_outcome
 from ops.rooms.services.correction_scope import InvalidCorrection
 from ops.rooms.services.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
@@ -147,7 +147,7 @@ class History:
         else:  # the core of `dry_run`, which needs no copy of the state
             preview = DryRun(*preview_change(campus.machine, sent, before.today), alternatives={})
         if isinstance(sent, CorrectPlacements) and not preview.refusal and self.random.random() < 0.5:
-            sent = pin_to_preview(sent, preview)  # as the pages do after a confirmation
+            sent = require_previewed_outcome(sent, preview)  # as the pages do after a confirmation
         last_seq, state = campus.history.seq, campus.machine.to_plain() if preview.refusal else None
         answer, seq = campus.send(sent)
         if preview.refusal:

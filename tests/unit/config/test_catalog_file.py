@@ -11,7 +11,7 @@ import pytest
 
 from nodes.config.file import load
 from nodes.imports.rooms import read_rooms
-from nodes.rooms.catalog_file import catalog_text, cell_format_note, configured_machine, load_catalog
+from nodes.rooms.catalog_file import cell_format_note, create_configured_machine, format_catalog_csv, load_catalog
 from tests.unit.imports.files import workbook
 
 ROWS = "id,kind,building,seats\nB01-C01,classroom,B01,40\nB01-L01,lab,B01,20\n"
@@ -33,7 +33,7 @@ def test_imported_room_list_round_trips_through_the_catalog_file(tmp_path: Path)
     room_list = read_rooms(rows.encode(), columns="building,room,type,seats,labels", kinds={"taller": "lab"})
     assert room_list.catalog is not None, room_list.problems
     path = tmp_path / "rooms.csv"
-    path.write_text(catalog_text(room_list.rooms), encoding="utf-8")
+    path.write_text(format_catalog_csv(room_list.rooms), encoding="utf-8")
     assert load_catalog(path).rows == room_list.catalog.rows
 
 
@@ -58,5 +58,5 @@ def test_configured_csv_catalog_keeps_rows_with_error_cells_or_the_name_total(tm
 
 def test_configured_state_machine_can_be_pickled_for_the_snapshot_process(tmp_path, monkeypatch):
     monkeypatch.delenv("AULARIO_NOW", raising=False)
-    machine = configured_machine(load(None, {}, {"time_zone": "America/Bogota"}, root=tmp_path))
+    machine = create_configured_machine(load(None, {}, {"time_zone": "America/Bogota"}, root=tmp_path))
     assert pickle.loads(pickle.dumps(machine)).settings.today(0) == date(1969, 12, 31)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from es.name_validation import is_name
-from nodes.imports.columns import column_list
+from nodes.imports.columns import format_columns_option
 from nodes.imports.files.diagnostics import WARNINGS
 from nodes.imports.requests import TermDetails, read_requests
 from nodes.imports.rooms import read_rooms
@@ -235,5 +235,5 @@ def test_building_and_room_are_joined_as_a_preference(columns):
 def test_detected_columns_give_the_same_import_when_they_are_named():
     lines = "ID,Course,Title,Cap,Enrolled,Hours,Bldg,Room,detail:a b", "1,Art,Oils,9,12,Mo 8-10,NORTH,101,x"
     detected = read(*lines)
-    assert column_list(detected.columns) == "id,program,title,seats,seats,hours,building,room,detail"
-    assert read(*lines, columns=column_list(detected.columns)) == detected
+    assert format_columns_option(detected.columns) == "id,program,title,seats,seats,hours,building,room,detail"
+    assert read(*lines, columns=format_columns_option(detected.columns)) == detected

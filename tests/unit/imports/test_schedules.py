@@ -8,7 +8,7 @@ from datetime import date
 
 import pytest
 
-from nodes.imports.cells import detect_conversion
+from nodes.imports.cells import detect_spreadsheet_conversion
 from nodes.imports.requests import read_requests
 from projections.rooms.domain.meeting_times import DAYS, format_hours_compactly, week_texts
 
@@ -217,9 +217,9 @@ def test_dates_that_do_not_determine_a_meeting_are_left_out():
 
 
 def test_names_that_a_spreadsheet_turned_into_dates_are_detected_in_other_languages():
-    assert [detect_conversion(text) for text in ("01.lut", "02-Şub", "03-мар", "01-lab", "2 pro")] == ["date"] * 3 + [
-        None
-    ] * 2
+    assert [detect_spreadsheet_conversion(text) for text in ("01.lut", "02-Şub", "03-мар", "01-lab", "2 pro")] == [
+        "date"
+    ] * 3 + [None] * 2
 
 
 def test_a_weekday_that_contradicts_its_date_is_reported():

@@ -11,7 +11,7 @@ import pytest
 from nodes.imports.files import tables
 from nodes.imports.files import workbook as workbook_reader
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.files.tables import read_source
+from nodes.imports.files.tables import read_candidate_tables
 from nodes.imports.files.workbook import TABLE_ROWS_MAX
 from nodes.imports.files.xlsx_truncation import truncate_sheets
 from nodes.imports.rooms import read_rooms
@@ -47,7 +47,10 @@ def test_truncated_workbook_is_readable_and_keeps_its_short_sheets(monkeypatch):
     monkeypatch.setattr("nodes.imports.files.xlsx_truncation._CHUNK_BYTES", 7)  # tags span chunks
     data, names = truncate_sheets(workbook([["a"], ["b"], ["c"], ["d"]], [["e"]]), 3)
     assert names == {"Hoja1"}
-    assert [[row.cells for row in table.rows] for table in read_source(data).tables] == [[["a"], ["b"], ["c"]], [["e"]]]
+    assert [[row.cells for row in table.rows] for table in read_candidate_tables(data).tables] == [
+        [["a"], ["b"], ["c"]],
+        [["e"]],
+    ]
 
 
 def test_end_of_a_long_sheet_is_not_parsed(monkeypatch):

@@ -11,7 +11,7 @@ from es.name_validation import is_name
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
 from nodes.imports.rooms import read_rooms
-from nodes.rooms.catalog_file import catalog_text, load_catalog
+from nodes.rooms.catalog_file import format_catalog_csv, load_catalog
 from ops.terminal.output import write_csv
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import week_texts
@@ -163,7 +163,7 @@ def test_exported_room_names_with_special_characters_round_trip(tmp_path):
     file = StringIO()
     write_csv(file, ["id", "seats"], [(name, 30) for name in names])
     assert [room.id for room in read_rooms(file.getvalue().encode()).rooms] == names
-    (tmp_path / "catalog.csv").write_text(catalog_text(Room(name, "classroom", "A", 30) for name in names))
+    (tmp_path / "catalog.csv").write_text(format_catalog_csv(Room(name, "classroom", "A", 30) for name in names))
     assert list(load_catalog(tmp_path / "catalog.csv").ids) == names
 
 

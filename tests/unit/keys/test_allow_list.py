@@ -12,11 +12,11 @@ from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
     PublicKeys,
+    add_to_allow_list,
     allowed_directory,
     new_keys,
     public_key_file_name,
-    remove_allowed,
-    save_allowed,
+    remove_from_allow_list,
 )
 from nodes.rooms.principals import WITNESS, Principal, faculty, server
 
@@ -26,7 +26,7 @@ EARLY, LATE = "2026-01-31T12:00:00Z", "2026-01-31T12:00:01Z"
 
 def allow(directory: Path, owner: Principal, created: str = EARLY) -> PublicKeys:
     public = new_keys(owner, created).public
-    save_allowed(directory, public)
+    add_to_allow_list(directory, public)
     return public
 
 
@@ -47,7 +47,7 @@ def test_adding_or_removing_a_key_file_takes_effect_on_refresh(tmp_path: Path) -
     assert allow_list.refresh()
     assert allow_list.all() == (other_key, key)
 
-    remove_allowed(tmp_path, server("a"))
+    remove_from_allow_list(tmp_path, server("a"))
     assert allow_list.refresh()
     assert allow_list.principal_of(key.curve) is None
     assert not allow_list.is_allowed(server("a"), key.fingerprint)
@@ -82,14 +82,14 @@ def test_missing_directory_allows_no_key_until_it_is_created(tmp_path: Path) -> 
 def test_key_listed_for_two_principals_is_ignored_until_one_is_revoked(tmp_path: Path) -> None:
     key = allow(tmp_path, faculty(1))
     allow_list = AllowList(tmp_path)
-    save_allowed(tmp_path, key._replace(principal=faculty(2)))
+    add_to_allow_list(tmp_path, key._replace(principal=faculty(2)))
     assert allow_list.refresh()
     assert allow_list.principal_of(key.curve) is None
     assert allow_list.newest(faculty(1)) is None
     assert allow_list.problems == (
         f"key {key.fingerprint} is ignored because it has several principals: faculty:1, faculty:2",
     )
-    remove_allowed(tmp_path, faculty(2))
+    remove_from_allow_list(tmp_path, faculty(2))
     assert allow_list.refresh()
     assert (allow_list.principal_of(key.curve), len(allow_list.problems)) == (faculty(1), 0)
 

@@ -22,14 +22,14 @@ from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
     KeysError,
     SecretKeys,
+    add_to_allow_list,
     allowed_directory,
     file_name,
-    load_public,
+    load_public_key,
     new_keys,
     owner_of,
     public_key_file_name,
-    remove_allowed,
-    save_allowed,
+    remove_from_allow_list,
 )
 from nodes.keys.secret_keys import load_secret, load_secret_unchecked, save_secret, secret_path
 from nodes.rooms.principals import KINDS, WITNESS, Principal, faculty, principal, program, server
@@ -61,9 +61,9 @@ def mode(path: Path) -> int:
 def test_saved_keys_are_loaded_unchanged(tmp_path: Path, owner: Principal) -> None:
     keys = new_keys(owner, CREATED)
     save_secret(tmp_path, keys)
-    save_allowed(tmp_path, keys.public)
+    add_to_allow_list(tmp_path, keys.public)
     assert load_secret(tmp_path, owner) == keys
-    assert load_public(allowed_directory(tmp_path) / public_key_file_name(keys.public)) == keys.public
+    assert load_public_key(allowed_directory(tmp_path) / public_key_file_name(keys.public)) == keys.public
     assert (keys.signing_seed is not None) == (keys.public.signing is not None) == (owner.kind == "server")
     assert zmq.curve_public(keys.curve_secret) == keys.public.curve
 
@@ -97,7 +97,7 @@ def test_secret_file_is_created_owner_only_regardless_of_umask(tmp_path: Path, m
 def test_public_key_file_is_world_readable_regardless_of_umask(tmp_path: Path) -> None:
     old_umask = os.umask(0o077)
     try:
-        save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
+        add_to_allow_list(tmp_path, new_keys(WITNESS, CREATED).public)
     finally:
         os.umask(old_umask)
     directory = allowed_directory(tmp_path)
@@ -213,44 +213,46 @@ def test_key_path_that_is_not_a_regular_file_is_refused_without_blocking(tmp_pat
     os.mkfifo(tmp_path / "pipe.toml")
     for path in (tmp_path / "pipe.toml", Path("/dev/zero"), tmp_path):
         with pytest.raises(KeysError, match=r"it is not a regular file|Is a directory"):
-            load_public(path)
+            load_public_key(path)
 
 
 def test_secret_file_is_refused_as_a_public_key(tmp_path: Path, stored_keys: SecretKeys) -> None:
     with pytest.raises(KeysError, match="contains a secret key, which must not be shared") as raised:
-        load_public(secret_path(tmp_path, server("a")))
+        load_public_key(secret_path(tmp_path, server("a")))
     assert stored_keys.curve_secret.decode() not in str(raised.value)
 
 
 def test_public_key_that_overflows_z85_is_refused(tmp_path: Path) -> None:
-    save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
+    add_to_allow_list(tmp_path, new_keys(WITNESS, CREATED).public)
     (path,) = allowed_directory(tmp_path).iterdir()
-    curve = load_public(path).curve.decode()
+    curve = load_public_key(path).curve.decode()
     path.write_text(path.read_text().replace(curve, "#" * 40))
     with pytest.raises(KeysError, match="curve_public must be a key in Z85"):
-        load_public(path)
+        load_public_key(path)
 
 
 def test_revoking_removes_one_or_all_keys_of_only_that_principal(tmp_path: Path) -> None:
     server_keys = [new_keys(server("a"), CREATED).public for _ in range(3)]
     other_key = new_keys(server(f"a.{server_keys[0].fingerprint}"), CREATED).public
     for public in (*server_keys, other_key):
-        save_allowed(tmp_path, public)
-    assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == (server_keys[0].fingerprint,)
-    assert remove_allowed(tmp_path, server("a"), server_keys[0].fingerprint) == ()
-    assert remove_allowed(tmp_path, server("a")) == tuple(sorted(public.fingerprint for public in server_keys[1:]))
+        add_to_allow_list(tmp_path, public)
+    assert remove_from_allow_list(tmp_path, server("a"), server_keys[0].fingerprint) == (server_keys[0].fingerprint,)
+    assert remove_from_allow_list(tmp_path, server("a"), server_keys[0].fingerprint) == ()
+    assert remove_from_allow_list(tmp_path, server("a")) == tuple(
+        sorted(public.fingerprint for public in server_keys[1:])
+    )
     assert [path.name for path in allowed_directory(tmp_path).iterdir()] == [public_key_file_name(other_key)]
-    assert remove_allowed(tmp_path / "none", server("a")) == ()
+    assert remove_from_allow_list(tmp_path / "none", server("a")) == ()
 
 
 def test_full_allow_list_refuses_a_new_key(tmp_path: Path) -> None:
     public = new_keys(WITNESS, CREATED).public
-    save_allowed(tmp_path, public)
+    add_to_allow_list(tmp_path, public)
     for i in range(ALLOWED_FILES_MAX - 1):
         (allowed_directory(tmp_path) / f"{i}").touch()
-    save_allowed(tmp_path, public)
+    add_to_allow_list(tmp_path, public)
     with pytest.raises(KeysError, match=r"limit 10000\); revoke unused keys"):
-        save_allowed(tmp_path, new_keys(WITNESS, CREATED).public)
+        add_to_allow_list(tmp_path, new_keys(WITNESS, CREATED).public)
 
 
 plain_name = st.text("ab-_.0all", min_size=1, max_size=6).filter(lambda name: not name.startswith("."))

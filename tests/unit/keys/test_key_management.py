@@ -18,12 +18,12 @@ from nodes.keys.key_management import allow_key, make_keys, revoke_keys, rotate_
 from nodes.keys.keys_lock import lock_key_directory
 from nodes.keys.public_keys import (
     KeysError,
+    add_to_allow_list,
     allowed_directory,
     is_principal_revoked,
     new_keys,
     public_key_file_name,
-    remove_allowed,
-    save_allowed,
+    remove_from_allow_list,
 )
 from nodes.keys.secret_keys import has_secret, load_secret, save_secret, secret_path
 from nodes.rooms.key_provisioning import cluster_principals, ensure_keys
@@ -75,7 +75,7 @@ def test_ensure_keys_creates_keys_for_every_principal_only_once(config: ClusterC
 
 def test_ensure_keys_does_not_restore_a_revoked_key(config: ClusterConfig) -> None:
     ensure_keys(config)
-    remove_allowed(config.keys, server("b"))
+    remove_from_allow_list(config.keys, server("b"))
     ensure_keys(config)
     assert AllowList(config.keys).newest(server("b")) is None
 
@@ -90,7 +90,7 @@ def test_revoked_principal_without_a_local_secret_gets_no_new_key_until_allowed_
 
     remote_key = new_keys(server("b"), LONG_AGO).public
     allow_key(config.keys, remote_key)
-    remove_allowed(config.keys, server("b"), "0" * 16)
+    remove_from_allow_list(config.keys, server("b"), "0" * 16)
     (allowed_directory(config.keys) / public_key_file_name(remote_key)).unlink()
     ensure_keys(config)
     assert is_allowed_key(config.keys, server("b")), "the second key was removed, not revoked"
@@ -126,7 +126,7 @@ def test_ensure_keys_creates_no_secret_for_a_principal_on_another_host(
     config: ClusterConfig, damage: str | None
 ) -> None:
     remote_key = new_keys(server("b"), LONG_AGO).public
-    save_allowed(config.keys, remote_key)
+    add_to_allow_list(config.keys, remote_key)
     if damage is not None:
         (allowed_directory(config.keys) / public_key_file_name(remote_key)).write_text(damage)
     ensure_keys(config)
@@ -154,7 +154,7 @@ def test_keys_can_be_created_without_being_allowed(tmp_path: Path) -> None:
 def test_rotation_replaces_the_local_key_but_not_those_of_other_hosts(tmp_path: Path) -> None:
     old_key = make_keys(tmp_path, WITNESS, let_in=True)
     remote_key = new_keys(WITNESS, LONG_AGO).public
-    save_allowed(tmp_path, remote_key)
+    add_to_allow_list(tmp_path, remote_key)
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=False)
     assert (rotation.former, rotation.ended) == (old_key.fingerprint, (old_key.fingerprint,))
     assert load_secret(tmp_path, WITNESS).public == rotation.public
@@ -164,7 +164,7 @@ def test_rotation_replaces_the_local_key_but_not_those_of_other_hosts(tmp_path: 
 def test_rotation_with_keep_old_allows_both_keys_and_the_new_one_is_newest(tmp_path: Path) -> None:
     """The new key must count as newest even if both were created in the same second, or if the clock was set back."""
     keys = new_keys(WITNESS, FAR_AHEAD)
-    save_allowed(tmp_path, keys.public)
+    add_to_allow_list(tmp_path, keys.public)
     save_secret(tmp_path, keys)
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=True)
     assert (rotation.ended, rotation.others) == ((), (keys.public.fingerprint,))
@@ -209,7 +209,7 @@ def test_rotating_a_damaged_secret_revokes_the_old_key_only_if_it_is_identifiabl
 ) -> None:
     old_key = make_keys(tmp_path, WITNESS, let_in=True)
     remote_key = new_keys(WITNESS, LONG_AGO).public
-    save_allowed(tmp_path, remote_key)
+    add_to_allow_list(tmp_path, remote_key)
     path = secret_path(tmp_path, WITNESS)
     path.write_text(path.read_text()[:120] if is_legible else "")
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=False)

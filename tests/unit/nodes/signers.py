@@ -6,7 +6,7 @@ from pathlib import Path
 
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, sign
 from nodes.keys import principals
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 
 CLUSTER = "campus"
@@ -18,7 +18,7 @@ def create_keys(directory: Path, *names: str, created: str = CREATED) -> None:
     for name in names:
         keys = new_keys(principals.server(name), created)
         save_secret(directory, keys)
-        save_allowed(directory, keys.public)
+        add_to_allow_list(directory, keys.public)
 
 
 def signed(directory: Path, node: str, seq: int, *, incarnation: str = "1", history: int = 0) -> SignedCheckpoint:

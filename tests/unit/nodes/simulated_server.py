@@ -12,7 +12,7 @@ from es.replication.timing import Timing
 from es.testing.cluster import SimulatedCluster, SimulatedNode
 from es.testing.fault_profile import CALM
 from es.testing.faulty_cluster import FaultyCluster
-from ops.lab.sim.small_rooms_config import small_state_machine
+from ops.lab.sim.small_rooms_config import create_small_state_machine
 
 
 class NoLoad:
@@ -40,7 +40,7 @@ class SimulatedServers:
     """A cluster in sync. `answers` and `committed` collect the effects of `a`, and `batches` its whole log."""
 
     def __init__(self) -> None:
-        self.cluster = FaultyCluster(1, lambda: (small_state_machine(),), NoLoad(), Timing(), CALM)
+        self.cluster = FaultyCluster(1, lambda: (create_small_state_machine(),), NoLoad(), Timing(), CALM)
         self.answers: list[SendAnswers] = []
         self.committed: list[Committed] = []
         self.batches: list[Batch] = []

@@ -14,12 +14,12 @@ import pytest
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load
-from nodes.keys.public_keys import load_public, new_keys
+from nodes.keys.public_keys import load_public_key, new_keys
 from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
 from ops.log.checkpoint_text import checkpoint_to_json, read_saved_checkpoints
-from ops.log.saved_results import read_results
+from ops.log.saved_results import read_saved_results
 from ops.terminal.exit_codes import CommandExit
 
 ENCODINGS = {
@@ -31,13 +31,13 @@ RESULT = '{"faculty_id": 1, "transaction_id": "Diseño", "status": "UNKNOWN"}\r\
 SIGNED = checkpoint_to_json(SignedCheckpoint(Checkpoint("Diseño", "a", "7f3e", 1, 9, bytes(32), 5), bytes(64)), None)
 KEY = new_keys(principal("witness"), "2026-01-31T12:00:00Z").public.curve.decode()
 FILES: dict[str, tuple[str, Callable[[Path], Any]]] = {
-    "results.jsonl": (RESULT * 2, read_results),
+    "results.jsonl": (RESULT * 2, read_saved_results),
     "saved.json": (json.dumps(SIGNED, ensure_ascii=False) + "\r\n", read_saved_checkpoints),
     "aulario.toml": ('term = "Otoño"\r\n', lambda path: load(path, {}, {})),
     "rooms.csv": ("id,kind,building,seats\r\nB01-C01,classroom,Diseño,40\r\n", lambda path: load_catalog(path).rooms),
     "witness.toml": (
         f'principal = "witness"\r\ncurve_public = "{KEY}"\r\ncreated = "2026-01-31T12:00:00Z"\r\n',
-        load_public,
+        load_public_key,
     ),
     "programs.json": (
         '{"next_id": 2, "programs": {"Diseño": 1}}',
@@ -60,7 +60,7 @@ def test_byte_order_mark_selects_the_encoding(tmp_path: Path, name: str, encodin
 def test_concatenated_result_files_with_byte_order_marks_are_read(tmp_path: Path) -> None:
     path = tmp_path / "results.jsonl"
     path.write_bytes((BOM_UTF8 + RESULT.encode()) * 3)
-    assert read_results(path).passed_over == 3
+    assert read_saved_results(path).passed_over == 3
 
 
 @pytest.mark.parametrize(

@@ -759,7 +759,7 @@ def test_r8_frames_buffered_beyond_a_gap_are_discarded_once_it_is_filled(backup:
     backup.deliver(Batches(CLUSTER, 3, 0, 0, bytes(32), second_batch.last_seq, (first_batch.data, second_batch.data)))
     assert backup.head_seq == second_batch.last_seq
     following = backup.replica.following
-    assert following is not None and following._early_batches == {}
+    assert following is not None and following._out_of_order_batches == {}
 
 
 def test_clean_stop_stores_the_commit_point(primary: Driver) -> None:

@@ -25,7 +25,7 @@ class GuardedListener:
     def __init__(self, keys: Path, owner: Principal, name: str, answers: Sequence[Res]) -> None:
         self.loop, self._context = Loop(), sockets.context()
         self._authenticator = Authenticator(CurveSecurity(keys, owner, ()), self.loop, self._context, ROLES)
-        router = sockets.request_router(self._context, "tcp://127.0.0.1:*", self._authenticator.security, name)
+        router = sockets.bind_request_router(self._context, "tcp://127.0.0.1:*", self._authenticator.security, name)
         self.endpoint = sockets.bound_endpoint(router)
         self._listener = Listener(name, router, self._authenticator, self.loop, self._context, self._on_request)
         self._answers = [wire.encode(answer, Encoding.MSGPACK) for answer in answers]

@@ -16,7 +16,7 @@ from nodes.transport.connection_limits import (
     ExcessConnection,
     TooFewDescriptors,
     default_limits,
-    limits_within,
+    limits_for_descriptor_count,
 )
 
 SERVER_LISTENERS = (
@@ -106,11 +106,13 @@ def test_random_connections_stay_within_limits_and_only_the_largest_owner_is_evi
 
 
 def test_every_listener_gets_its_full_limit_if_descriptors_are_plentiful() -> None:
-    assert limits_within(1 << 20, SERVER_LISTENERS) == {name: default_limits(name) for name in SERVER_LISTENERS}
+    assert limits_for_descriptor_count(1 << 20, SERVER_LISTENERS) == {
+        name: default_limits(name) for name in SERVER_LISTENERS
+    }
 
 
 def test_client_listeners_share_the_remainder_if_descriptors_are_scarce() -> None:
-    limits = limits_within(4_096, SERVER_LISTENERS)
+    limits = limits_for_descriptor_count(4_096, SERVER_LISTENERS)
     assert {name: limits[name] for name in SERVER_LISTENERS[2:]} == {
         name: default_limits(name) for name in SERVER_LISTENERS[2:]
     }
@@ -121,6 +123,6 @@ def test_client_listeners_share_the_remainder_if_descriptors_are_scarce() -> Non
 @pytest.mark.parametrize("listener_names", [SERVER_LISTENERS, (authorization.WITNESS,), (PROGRAMS,)], ids=len)
 def test_too_few_descriptors_raise_an_error_with_the_number_needed(listener_names: tuple[str, ...]) -> None:
     with pytest.raises(TooFewDescriptors, match=r"open file limit is 768, but this process needs (\d+)") as raised:
-        limits_within(768 - 256, listener_names)
+        limits_for_descriptor_count(768 - 256, listener_names)
     needed = int(str(raised.value).split(" needs ")[1].split(";")[0])
-    assert limits_within(needed - 256, listener_names)
+    assert limits_for_descriptor_count(needed - 256, listener_names)

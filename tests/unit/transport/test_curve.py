@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from nodes.keys import principals
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
 from nodes.transport.curve import CurveSecurity, KeyChange
 
@@ -19,7 +19,7 @@ SERVER = principals.server("a")
 def create_keys(directory: Path) -> None:
     keys = new_keys(SERVER, "2026-01-31T12:00:00Z")
     save_secret(directory, keys)
-    save_allowed(directory, keys.public)
+    add_to_allow_list(directory, keys.public)
 
 
 def test_key_reload_without_free_descriptors_is_logged_once_and_retried(

@@ -14,7 +14,7 @@ import zmq
 from structlog.testing import capture_logs
 
 from es.replication.clock_reading import ClockReading
-from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys, remove_from_allow_list
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms import principals
@@ -72,9 +72,10 @@ class ListenerHarness:
             self.security if has_authenticator else OPEN, self.loop, self.context, ROLES, connection_limits
         )
         self.idle = Idle(self.authenticator)
-        listen = {authorization.REQUESTS: sockets.request_router, authorization.REPAIR: sockets.repair_router}[
-            listener_name
-        ]
+        listen = {
+            authorization.REQUESTS: sockets.bind_request_router,
+            authorization.REPAIR: sockets.bind_repair_router,
+        }[listener_name]
         router = listen(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
         self.received: list[ReceivedMessage] = []
@@ -86,7 +87,7 @@ class ListenerHarness:
         """Create and allow keys for a principal."""
         keys = new_keys(principal, "2026-01-31T12:00:00Z")
         save_secret(self.keys, keys)
-        save_allowed(self.keys, keys.public)
+        add_to_allow_list(self.keys, keys.public)
 
     def _on_ready(self, now: ClockReading) -> None:
         self.received += self.listener.messages()
@@ -94,7 +95,7 @@ class ListenerHarness:
     def connect(self, principal: Principal) -> Socket:
         """Connect a request socket with the principal's keys."""
         return self.track(
-            sockets.request_dealer(
+            sockets.connect_request_dealer(
                 self._client_context, self.endpoint, SERVER, CurveSecurity(self.keys, principal, NAMES)
             )
         )
@@ -102,7 +103,7 @@ class ListenerHarness:
     def connect_as_server(self, principal: Principal) -> Socket:
         """Connect a repair socket with the principal's keys."""
         return self.track(
-            sockets.repair_dealer(
+            sockets.connect_repair_dealer(
                 self._client_context, self.endpoint, SERVER, CurveSecurity(self.keys, principal, NAMES)
             )
         )
@@ -387,7 +388,7 @@ def test_revoking_a_key_ends_only_its_own_session(harness: ListenerHarness) -> N
         harness.send(peer, b"", b"before")
     harness.turn_until(lambda: len(harness.received) == 2)
     session = {message.session.peer.principal: message.session for message in harness.received if message.session.peer}
-    remove_allowed(harness.keys, FACULTY)
+    remove_from_allow_list(harness.keys, FACULTY)
     harness.turn_until(
         lambda: harness.refusal_counts().get(rejection_log.UNKNOWN_KEY)
     )  # it was disconnected, and its reconnection refused
@@ -404,16 +405,16 @@ def test_revoking_a_key_that_this_listener_never_admits_ends_no_connection(harne
     harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT))
     assert isinstance(harness.security, CurveSecurity)
     allow_list = harness.security.allow_list
-    remove_allowed(harness.keys, PROGRAM)
+    remove_from_allow_list(harness.keys, PROGRAM)
     harness.turn_until(lambda: allow_list.newest(PROGRAM) is None)
     assert not disconnects.poll(100)
-    remove_allowed(harness.keys, OTHER)
+    remove_from_allow_list(harness.keys, OTHER)
     harness.turn_until(lambda: disconnects.poll(1))
 
 
 def test_unread_messages_of_a_revoked_session_are_dropped(harness: ListenerHarness) -> None:
     peer, _ = harness.open_session(FACULTY, b"before")
-    remove_allowed(harness.keys, FACULTY)
+    remove_from_allow_list(harness.keys, FACULTY)
     assert isinstance(harness.security, CurveSecurity)
     harness.security.allow_list.refresh()
     for _ in range(3):
@@ -469,7 +470,7 @@ def test_reply_is_not_sent_to_a_new_peer_that_reuses_the_routing_id(harness: Lis
 
 def test_reply_to_a_revoked_session_is_dropped_and_counted(harness: ListenerHarness) -> None:
     peer, _ = harness.open_session(FACULTY, b"x")
-    remove_allowed(harness.keys, FACULTY)
+    remove_from_allow_list(harness.keys, FACULTY)
     assert isinstance(harness.security, CurveSecurity)
     harness.security.allow_list.refresh()
     harness.listener.disconnect_revoked()

@@ -188,10 +188,10 @@ def test_message_with_too_many_parts_is_discarded_and_closes_its_connection(make
 def test_subscription_flood_is_disconnected_while_other_subscribers_continue(make_harness: HarnessFactory) -> None:
     """libzmq stores every subscription, and keeps reading them in a single call for as long as they arrive."""
     harness = make_harness(security=False)
-    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", OPEN)
+    pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
     heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     endpoint = sockets.bound_endpoint(pub)
-    subscriber = harness.track(sockets.heartbeat_sub(harness._client_context, endpoint, b"", SERVER, OPEN))
+    subscriber = harness.track(sockets.subscribe_to_heartbeats(harness._client_context, endpoint, b"", SERVER, OPEN))
 
     def flood() -> None:
         with connect(endpoint, b"SUB") as attacker:
@@ -216,7 +216,7 @@ def test_subscription_flood_is_disconnected_while_other_subscribers_continue(mak
 def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: HarnessFactory, security: bool) -> None:
     """Heartbeats are sent at the maximum rate, so that their total soon exceeds the limit for subscriptions."""
     harness = make_harness(security=security)
-    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", harness.security)
+    pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", harness.security)
     sub = harness.raw_peer(zmq.SUB)
     sub.set(zmq.HEARTBEAT_IVL, 1)
     sub.set(zmq.HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS)
@@ -253,10 +253,12 @@ def test_client_that_sends_only_zmtp_heartbeats_stays_connected(
 
 def test_subscriber_connection_is_attributed_to_its_principal(make_harness: HarnessFactory) -> None:
     harness = make_harness()
-    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", harness.security)
+    pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", harness.security)
     heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     curve = CurveSecurity(harness.keys, FACULTY, NAMES)
-    harness.track(sockets.heartbeat_sub(harness._client_context, sockets.bound_endpoint(pub), b"", SERVER, curve))
+    harness.track(
+        sockets.subscribe_to_heartbeats(harness._client_context, sockets.bound_endpoint(pub), b"", SERVER, curve)
+    )
     harness.turn_until(lambda: any(heartbeat_listener._limiter._fds_by_owner))
     assert [owner.partition("#")[0] for owner in heartbeat_listener._limiter._fds_by_owner] == [str(FACULTY)]
     heartbeat_listener.close()
@@ -264,7 +266,7 @@ def test_subscriber_connection_is_attributed_to_its_principal(make_harness: Harn
 
 def test_new_subscriber_can_connect_after_the_last_one_left(make_harness: HarnessFactory) -> None:
     harness = make_harness(security=False)
-    pub = sockets.heartbeat_pub(harness.context, "tcp://127.0.0.1:*", OPEN)
+    pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
     heartbeat_listener = Listener(authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context)
     for _ in range(2):
         with connect(sockets.bound_endpoint(pub), b"SUB") as peer:

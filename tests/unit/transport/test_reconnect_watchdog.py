@@ -12,7 +12,7 @@ import pytest
 
 from es.replication.clock_reading import ClockReading
 from nodes.keys import principals
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.transport import sockets
@@ -34,7 +34,7 @@ class Subscriber:
         for principal in (SERVER, OTHER):
             new_key_pair = new_keys(principal, "2026-01-31T12:00:00Z")
             save_secret(keys, new_key_pair)
-            save_allowed(keys, new_key_pair.public)
+            add_to_allow_list(keys, new_key_pair.public)
         self._keys, self._stack = keys, stack
         self.loop, self.context = Loop(), sockets.context()
         stack.callback(self.context.term)
@@ -44,7 +44,7 @@ class Subscriber:
         self.reconnects = 0
 
     def subscribe(self, port: int) -> None:
-        sub = sockets.beacon_sub(
+        sub = sockets.subscribe_to_beacons(
             self.context, f"tcp://127.0.0.1:{port}", SERVER, CurveSecurity(self._keys, OTHER, NAMES)
         )
         self._stack.callback(sub.close)
@@ -57,7 +57,7 @@ class Subscriber:
         context, security = sockets.context(), CurveSecurity(self._keys, SERVER, NAMES)
         self._stack.callback(context.term)
         self._stack.callback(Authenticator(security, self.loop, context, NODES_ALONE).close)
-        pub = sockets.beacon_pub(context, f"tcp://127.0.0.1:{port or '*'}", security)
+        pub = sockets.bind_beacon_publisher(context, f"tcp://127.0.0.1:{port or '*'}", security)
         self._stack.callback(pub.close)
         return pub
 

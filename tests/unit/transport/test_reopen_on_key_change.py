@@ -117,17 +117,17 @@ class ProcessKind(NamedTuple):
 
 KINDS = {
     "server": ProcessKind(
-        _server, principals.server("a"), "request_router", lambda config: config.server("a").requests
+        _server, principals.server("a"), "bind_request_router", lambda config: config.server("a").requests
     ),
     "server's links": ProcessKind(
-        _server, principals.server("a"), "repair_router", lambda config: config.server("a").repair
+        _server, principals.server("a"), "bind_repair_router", lambda config: config.server("a").repair
     ),
-    "witness": ProcessKind(_witness, principals.WITNESS, "witness_router", lambda config: config.witness.endpoint),
+    "witness": ProcessKind(_witness, principals.WITNESS, "bind_witness_router", lambda config: config.witness.endpoint),
     "async faculty": ProcessKind(
-        _async_faculty, principals.faculty(1), "request_router", lambda config: config.faculty(1).endpoint
+        _async_faculty, principals.faculty(1), "bind_request_router", lambda config: config.faculty(1).endpoint
     ),
     "lbb faculty": ProcessKind(
-        _lbb_faculty, principals.faculty(2), "request_router", lambda config: config.faculty(2).endpoint
+        _lbb_faculty, principals.faculty(2), "bind_request_router", lambda config: config.faculty(2).endpoint
     ),
 }
 

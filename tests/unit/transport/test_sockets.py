@@ -34,21 +34,21 @@ def connector(make: Callable[[Context, str, Principal, SocketSecurity], Socket])
 
 ANY_SERVER = principals.server("a")
 REQUEST_ROUTER, REPAIR_ROUTER, HEARTBEAT_PUB = map(
-    binder, (sockets.request_router, sockets.repair_router, sockets.heartbeat_pub)
+    binder, (sockets.bind_request_router, sockets.bind_repair_router, sockets.bind_heartbeat_publisher)
 )
 BINDERS = [
     REQUEST_ROUTER,
     HEARTBEAT_PUB,
     REPAIR_ROUTER,
-    *map(binder, (sockets.batch_pub, sockets.beacon_pub, sockets.witness_router)),
+    *map(binder, (sockets.bind_batch_publisher, sockets.bind_beacon_publisher, sockets.bind_witness_router)),
 ]
-REQUEST_DEALER = connector(sockets.request_dealer)
+REQUEST_DEALER = connector(sockets.connect_request_dealer)
 CONNECTORS = [
     REQUEST_DEALER,
-    *map(connector, (sockets.request_req, sockets.batch_sub, sockets.beacon_sub)),
-    connector(sockets.repair_dealer),
-    binder(sockets.witness_dealer),
-    sockets.worker_dealer,
+    *map(connector, (sockets.request_req, sockets.subscribe_to_batches, sockets.subscribe_to_beacons)),
+    connector(sockets.connect_repair_dealer),
+    binder(sockets.connect_witness_dealer),
+    sockets.connect_worker_dealer,
 ]
 
 
@@ -131,7 +131,7 @@ def test_unanswered_connection_attempt_is_retried(make: Maker) -> None:
 
 def test_heartbeat_subscriber_receives_only_its_topic(pool: SocketPool) -> None:
     def listen(context: Context, endpoint: str) -> Socket:
-        return sockets.heartbeat_sub(context, endpoint, b"NODE ", ANY_SERVER, OPEN)
+        return sockets.subscribe_to_heartbeats(context, endpoint, b"NODE ", ANY_SERVER, OPEN)
 
     pub = pool.make(HEARTBEAT_PUB)
     sub = pool.make(listen, sockets.bound_endpoint(pub))
@@ -144,8 +144,8 @@ def test_heartbeat_subscriber_receives_only_its_topic(pool: SocketPool) -> None:
 def test_worker_reaches_its_broker_over_ipc(pool: SocketPool) -> None:
     with tempfile.TemporaryDirectory() as directory:  # tmp_path is too long for a Unix socket
         endpoint = f"ipc://{Path(directory) / 'w'}"
-        router = pool.make(sockets.worker_router, endpoint)
-        worker = pool.make(sockets.worker_dealer, endpoint)
+        router = pool.make(sockets.bind_worker_router, endpoint)
+        worker = pool.make(sockets.connect_worker_dealer, endpoint)
         worker.send_multipart([b"", b"ready"])
         assert router.poll(60_000)
         assert router.recv_multipart()[1:] == [b"", b"ready"]

@@ -42,7 +42,7 @@ class TermState(NamedTuple):
 async def select_term(api: ApiContext, term: str | None, as_of: int | None = None) -> TermState:
     """Return a term, now or after event `as_of`. Raises a 404 or 409."""
     if as_of is not None:
-        await require_event(api, "as_of", as_of)
+        await require_seq_in_log(api, "as_of", as_of)
     term_name, seq = api.term(term), api.history.seq if as_of is None else as_of
     term_history = api.history.terms.get(term_name)
     if term_history is not None and term_history.opened_seq <= seq:
@@ -54,7 +54,7 @@ async def select_term(api: ApiContext, term: str | None, as_of: int | None = Non
     return TermState(term_name, seq, False, api.configured_rooms, api.room_maps.calendar(term_name))
 
 
-def select_filters(
+def resolve_filter_names(
     api: ApiContext, term: TermState, room: str | None = None, building: str | None = None, program: str | None = None
 ) -> TimetableFilters:
     """Return the registered spelling of each name. Raises a 404, because an empty result would hide a typo."""
@@ -64,7 +64,7 @@ def select_filters(
         raise not_found_error(error.kind, error.name) from None
 
 
-async def require_event(api: ApiContext, field: str, seq: int) -> None:
+async def require_seq_in_log(api: ApiContext, field: str, seq: int) -> None:
     """Raise a 409 unless the log reaches event `seq`."""
     with suppress(TimeoutError):
         async with asyncio.timeout(_CATCH_UP_S):

@@ -66,7 +66,7 @@ class EventFeed:
 
     def __init__(self, follower: LogFollower, data_dirs: Sequence[Path]) -> None:
         self._history, self._data_dirs = follower.history, list(data_dirs)
-        self._recent_events: OrderedDict[int, bytes] = OrderedDict()
+        self._recent_batches_by_seq: OrderedDict[int, bytes] = OrderedDict()
         """Encoded batches by their first event."""
         self._cached_windows: list[_Window] = []
         """The most recently used is last."""
@@ -102,9 +102,9 @@ class EventFeed:
                     await self._new_event_signal.wait()
 
     def _on_batch(self, batch: Batch) -> None:
-        self._recent_events[batch.first_seq] = batch.data
-        while next(iter(self._recent_events)) < batch.first_seq - RECENT_EVENTS:
-            self._recent_events.popitem(last=False)
+        self._recent_batches_by_seq[batch.first_seq] = batch.data
+        while next(iter(self._recent_batches_by_seq)) < batch.first_seq - RECENT_EVENTS:
+            self._recent_batches_by_seq.popitem(last=False)
         self._new_event_signal.set()
         self._new_event_signal.clear()
 
@@ -118,10 +118,10 @@ class EventFeed:
         """Make progress toward a window that has the event after `position`."""
         earlier_windows = (cached_window for cached_window in self._cached_windows if cached_window.end <= position)
         window = max(earlier_windows, key=lambda cached_window: cached_window.end, default=None) or _Window()
-        if window.end + 1 in self._recent_events:
+        if window.end + 1 in self._recent_batches_by_seq:
             self._mark_recently_used(window)
             goal = window.end + _STEP_EVENTS
-            while window.end < goal and (data := self._recent_events.get(window.end + 1)):
+            while window.end < goal and (data := self._recent_batches_by_seq.get(window.end + 1)):
                 window.append_batch(decode_batch(data))
             await asyncio.sleep(0)
             return

@@ -17,7 +17,7 @@ from ops.web.api.dispatcher import json_response, wants_event_stream
 from ops.web.api.endpoints import INTEGER_MAX, Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import EVENT_STREAM, ApiError, invalid_field_error, unavailable_error
-from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, log_mismatch_error, require_event
+from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, log_mismatch_error, require_seq_in_log
 from ops.web.api.reading.event_feed import EventFeed, LogUnreadable
 
 STREAMS_MAX: Final = 100
@@ -65,17 +65,17 @@ class _ConcurrencyLimit:
     """Limit how many calls of one kind are open."""
 
     def __init__(self, kind: str, limit: int) -> None:
-        self._call_kind, self._limit, self._open_calls = kind, limit, 0
+        self._call_kind, self._limit, self._open_call_count = kind, limit, 0
 
     @contextmanager
     def acquire_slot(self) -> Iterator[None]:
-        if self._open_calls >= self._limit:
+        if self._open_call_count >= self._limit:
             raise unavailable_error(f"{self._limit} {self._call_kind} are already open")
-        self._open_calls += 1
+        self._open_call_count += 1
         try:
             yield
         finally:
-            self._open_calls -= 1
+            self._open_call_count -= 1
 
 
 class EventReaders:
@@ -103,7 +103,7 @@ class _EventStream(StreamingResponse):
             with self._concurrency_limit.acquire_slot(), suppress(TimeoutError):
                 await super().__call__(scope, receive, send_with_timeout)
         except ApiError as error:  # no slot is free
-            await error.reconnect_response()(scope, receive, send)
+            await error.to_reconnect_response()(scope, receive, send)
 
 
 async def list_events(call: Call, parameters: EventQuery) -> EventPage | Response:
@@ -114,8 +114,8 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
     """
     api, request, after_seq = call.api, call.request, parameters.after
     readers = api.get_service(EventReaders)
-    await require_event(api, "after", after_seq)
-    _check_hash(api, "hash", after_seq, parameters.hash)
+    await require_seq_in_log(api, "after", after_seq)
+    _require_matching_batch_hash(api, "hash", after_seq, parameters.hash)
     if wants_event_stream(request):
         return _EventStream(_stream_events(call, await _resume_position(call, after_seq), parameters), readers.streams)
     if parameters.wait:
@@ -133,12 +133,12 @@ async def _resume_position(call: Call, after_seq: int) -> int:
     if event_id is None:
         raise invalid_field_error("Last-Event-ID", "expected the id of an event")
     seq = int(event_id["seq"])
-    await require_event(call.api, "Last-Event-ID", seq)
-    _check_hash(call.api, "Last-Event-ID", seq, event_id["hash"])
+    await require_seq_in_log(call.api, "Last-Event-ID", seq)
+    _require_matching_batch_hash(call.api, "Last-Event-ID", seq, event_id["hash"])
     return seq
 
 
-def _check_hash(api: ApiContext, field: str, seq: int, expected_hash: str | None) -> None:
+def _require_matching_batch_hash(api: ApiContext, field: str, seq: int, expected_hash: str | None) -> None:
     """Raise a 409 if the client received event `seq` from another history."""
     if expected_hash not in (None, api.history.hash_of(seq).hex()):
         raise log_mismatch_error(field, f"event {seq} has another hash")

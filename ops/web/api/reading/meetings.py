@@ -27,7 +27,7 @@ from ops.web.api.reading.common_parameters import (
     Term,
     TermState,
     next_page_url,
-    select_filters,
+    resolve_filter_names,
     select_term,
 )
 from ops.web.forked_workers import ForkedWorkerPool
@@ -111,7 +111,7 @@ async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     if parameters.whole_term and parameters.first:
         raise invalid_field_error("whole_term", "give either `from` or `whole_term`")
     term = await select_term(api, parameters.term, parameters.as_of)
-    filters = select_filters(api, term, parameters.room, parameters.building, parameters.program)
+    filters = resolve_filter_names(api, term, parameters.room, parameters.building, parameters.program)
     if not term.is_opened:
         return MeetingPage(term.name, term.seq, None, [])
     seq = min(term.seq, api.history.terms[term.name].last_seq or term.seq)
@@ -149,7 +149,7 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
     """Return an iCalendar file with one event for each meeting date. The term must have dates."""
     api = call.api
     term = await select_term(api, parameters.term)
-    filters = select_filters(api, term, parameters.room, parameters.building, parameters.program)
+    filters = resolve_filter_names(api, term, parameters.room, parameters.building, parameters.program)
     if term.calendar is None:
         raise ApiError(409, f"term {term.name} has no dates; set them with `aulario term dates`", field="term")
 

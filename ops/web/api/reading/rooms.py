@@ -14,7 +14,7 @@ from ops.text.translations import get_translations
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error
-from ops.web.api.reading.common_parameters import AsOf, TermState, select_filters, select_term
+from ops.web.api.reading.common_parameters import AsOf, TermState, resolve_filter_names, select_term
 from ops.web.rooms.views.time_input import parse_times_input
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
@@ -77,7 +77,7 @@ class _RoomStateCache:
 async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     """List the rooms of a term, or search for free ones."""
     term = await select_term(call.api, parameters.term or _default_term(call.api, parameters), parameters.as_of)
-    building = select_filters(call.api, term, building=parameters.building).building
+    building = resolve_filter_names(call.api, term, building=parameters.building).building
     rooms = [
         RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
         for room, state, *_ in _select_room_states(call.api, term, parameters)

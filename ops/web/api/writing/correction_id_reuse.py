@@ -37,12 +37,12 @@ class CorrectionCalls:
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     def lock_for_id(self, correction_id: str) -> asyncio.Lock:
-        """Return the lock to hold from sending to `is_event_of_call`, so that the call that caused an event claims it
-        first.
+        """Return the lock to hold from sending to `was_event_caused_by_call`, so that the call that caused an event
+        claims it first.
         """
         return self._locks.setdefault(correction_id, asyncio.Lock())
 
-    def is_event_of_call(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
+    def was_event_caused_by_call(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
         """Return whether event `seq` answers the call that has this digest."""
         attribution, note = self._history.attribution(seq), self._history.event_summary(seq)
         if attribution is not None and attribution.request_digest:

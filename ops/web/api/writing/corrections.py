@@ -182,7 +182,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         if problem is not None and not seq:
             raise problem
         await wait_until_readable(api, seq)
-        if seq and not calls.is_event_of_call(seq, digest, command):
+        if seq and not calls.was_event_caused_by_call(seq, digest, command):
             raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     warning = ignored_start_date_warning(request, reply)

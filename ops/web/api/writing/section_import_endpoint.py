@@ -76,12 +76,12 @@ class RunningImports:
     """The imports in progress, and those whose result has not been fetched yet."""
 
     def __init__(self, _api: ApiContext) -> None:
-        self._imports: dict[bytes, tuple[SectionImport, asyncio.Task[ImportResult | ApiError]]] = {}
+        self._imports_by_key: dict[bytes, tuple[SectionImport, asyncio.Task[ImportResult | ApiError]]] = {}
         self._term_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
 
     async def start_and_wait(self, key: bytes, job: SectionImport) -> ImportResult:
         """Start an import unless one with this key exists, and wait for it. Raises ApiError."""
-        task = self._imports[key][1] if key in self._imports else self._start_import(key, job)
+        task = self._imports_by_key[key][1] if key in self._imports_by_key else self._start_import(key, job)
         await asyncio.wait([task], timeout=WAIT_S)
         if not task.done():
             raise unavailable_error("the import is still running")
@@ -91,11 +91,11 @@ class RunningImports:
         return result
 
     def _start_import(self, key: bytes, job: SectionImport) -> asyncio.Task[ImportResult | ApiError]:
-        if sum(not task.done() for _, task in self._imports.values()) >= IMPORTS_MAX:
+        if sum(not task.done() for _, task in self._imports_by_key.values()) >= IMPORTS_MAX:
             raise unavailable_error(f"{IMPORTS_MAX} other imports are running")
         task = asyncio.create_task(self._run_import(job))
-        task.add_done_callback(lambda _: self._expire_later(key, weakref.ref(task)))
-        self._imports[key] = job, task
+        task.add_done_callback(lambda _: self._schedule_result_expiry(key, weakref.ref(task)))
+        self._imports_by_key[key] = job, task
         return task
 
     async def _run_import(self, job: SectionImport) -> ImportResult | ApiError:
@@ -107,24 +107,24 @@ class RunningImports:
                 try:
                     return await job.run()
                 finally:
-                    self._forget_outdated(job)
+                    self._drop_outdated_results(job)
         except ApiError as error:
             return error
 
-    def _forget_outdated(self, newer_job: SectionImport) -> None:
+    def _drop_outdated_results(self, newer_job: SectionImport) -> None:
         """Drop the unfetched results that an import may have changed, so that sending their lists again applies."""
-        for key, (older_job, task) in list(self._imports.items()):
+        for key, (older_job, task) in list(self._imports_by_key.items()):
             if (
                 task.done()
                 and older_job.term == newer_job.term
                 and not set(older_job.faculty_ids).isdisjoint(newer_job.faculty_ids)
             ):
-                del self._imports[key]
+                del self._imports_by_key[key]
 
-    def _expire_later(self, key: bytes, task: weakref.ref[asyncio.Task[ImportResult | ApiError]]) -> None:
+    def _schedule_result_expiry(self, key: bytes, task: weakref.ref[asyncio.Task[ImportResult | ApiError]]) -> None:
         """The reference is weak, so that a result that has been fetched does not stay in memory."""
         asyncio.get_running_loop().call_later(RESULT_KEPT_S, lambda: self._forget_import(key, task()))
 
     def _forget_import(self, key: bytes, task: object) -> None:
-        if key in self._imports and self._imports[key][1] is task:
-            del self._imports[key]
+        if key in self._imports_by_key and self._imports_by_key[key][1] is task:
+            del self._imports_by_key[key]

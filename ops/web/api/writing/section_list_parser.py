@@ -14,7 +14,7 @@ from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
 from nodes.imports.cells import is_placeholder
-from nodes.imports.details import details_within_limits
+from nodes.imports.details import fit_details_to_limits
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
@@ -137,7 +137,7 @@ def parse_section_list(
             source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]
         }
         try:
-            request = _complete_request(request, own_rows, list_fields, details.calendar, detail_notes)
+            request = _add_row_fields_to_request(request, own_rows, list_fields, details.calendar, detail_notes)
             requests.append(_apply_named_rooms(request, own_rows.values(), room_finder))
         except _InvalidField as error:
             field_errors |= dict.fromkeys(own_rows, (error.diagnostic,))
@@ -173,7 +173,7 @@ def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:
         yield "cross_listing"
 
 
-def _complete_request(
+def _add_row_fields_to_request(
     request: ImportedRequest,
     rows: Mapping[int, Section],
     list_fields: frozenset[str],
@@ -200,7 +200,7 @@ def _complete_request(
     if details:
         stated.update(f"details.{name}" for name in details)
         texts = {name: text for name, text in details.items() if text}
-        requirements = requirements._replace(details=details_within_limits(texts, notes, Row(min(own_rows) + 1, [])))
+        requirements = requirements._replace(details=fit_details_to_limits(texts, notes, Row(min(own_rows) + 1, [])))
     if any(row.dates for row in rows.values()):
         requirements = _apply_listed_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
@@ -269,7 +269,7 @@ def _parse_rows_as_table(
 
 
 def _keep_first_date_only(row: Section) -> Section:
-    """Return a row with only the first of its `dates`, which `_complete_request` replaces with all.
+    """Return a row with only the first of its `dates`, which `_add_row_fields_to_request` replaces with all.
 
     Raises _InvalidField.
     """

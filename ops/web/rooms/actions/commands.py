@@ -66,7 +66,7 @@ def allowed_corrections(
     return () if operator_principal(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
 
 
-def releasing_principal(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
+def principal_for_release(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
     """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
     faculty = principals.faculty(lifecycle.faculty_id)
     if lifecycle.result != CONFIRMED or person is None:
@@ -76,7 +76,7 @@ def releasing_principal(person: SignedInUser | None, lifecycle: RequestLifecycle
 
 def may_amend_request(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
     """Return whether the user may amend the enrollment or meeting times of a request."""
-    return releasing_principal(person, lifecycle) is not None
+    return principal_for_release(person, lifecycle) is not None
 
 
 def refusal_if_too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
@@ -85,7 +85,7 @@ def refusal_if_too_large(correction: CorrectPlacements | PlacementsRequest) -> R
     return Res(correction.transaction_id, INVALID, TOO_MANY) if is_too_large else None
 
 
-def displayed_seq(form: FormData, follower: LogFollower) -> int:
+def parse_displayed_seq(form: FormData, follower: LogFollower) -> int:
     """Return the event whose state a form displayed (its field `visto`), or the newest if the form names none.
 
     Raises HTTPException if the read model does not have that event.
@@ -161,7 +161,7 @@ class CommandSender:
                 return self._start_thread(ask_faculty_process)
             return asyncio.wrap_future(sender.client.submit(faculty_id, request))
 
-        return await self._send_once((faculty_id, request), start_request, on_start)
+        return await self._send_unless_in_flight((faculty_id, request), start_request, on_start)
 
     async def send_admin_command(
         self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
@@ -205,9 +205,11 @@ class CommandSender:
             answer, _ = ask_primary(self._config, request, sender.key_principal_for(role), sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
-        return await self._send_once((role, request), partial(self._start_thread, send_to_primary), on_start, wait_s)
+        return await self._send_unless_in_flight(
+            (role, request), partial(self._start_thread, send_to_primary), on_start, wait_s
+        )
 
-    async def _send_once(
+    async def _send_unless_in_flight(
         self,
         key: Hashable,
         start: Callable[[], asyncio.Future[Result]],

@@ -16,7 +16,7 @@ from es.errors import EsError
 from es.log.base import LogHead
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from ops.log.follow import CommittedEvent, proven_commit_seq
 from ops.log.reader import (
     last_common_seq,
@@ -69,4 +69,4 @@ def read_committed_state(config: ClusterConfig, history_head: LogHead) -> Fold:
     data_dir, end_seq = max(commit_seqs.items(), key=lambda item: item[1])
     if len(commit_seqs) == len(config.servers):  # another client may have received its reply just now
         end_seq = max(end_seq, last_common_seq(list(commit_seqs)))
-    return replay_committed_events(data_dir, Fold([configured_machine(config)]), end_seq)
+    return replay_committed_events(data_dir, Fold([create_configured_machine(config)]), end_seq)

@@ -76,7 +76,7 @@ class ImportSender:
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         job = self._import_job
-        preview = job.preview_again(self._config, options, earlier)
+        preview = job.preview_remaining_rows(self._config, options, earlier)
         if preview is None or self._approve_preview(preview):
             return preview
         job.refusal = None if job.submission is None else job.submission.moves_refused

@@ -135,7 +135,7 @@ class ImportJob:
         self.differences, self.refusal, self.refused, self.was_outdated = [], None, None, False
         self._preview_ready.clear()
         await run_in_threadpool(_preview_slots.acquire)
-        threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()
+        threading.Thread(target=self._compute_and_store_preview, args=(config, earlier_preview), daemon=True).start()
         await self.wait_for_preview(wait_s)
 
     def record_history_head(self, history: RequestHistory) -> None:
@@ -158,7 +158,7 @@ class ImportJob:
         if self.planning is not None:
             await run_in_threadpool(self._preview_ready.wait, wait_s)
 
-    def _finish_refresh(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
+    def _compute_and_store_preview(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
         preview = None
         try:
             preview = self._preview_in_child(config, self.options, earlier_preview)
@@ -167,7 +167,9 @@ class ImportJob:
             self._preview_ready.set()
             _preview_slots.release()
 
-    def preview_again(self, config: ClusterConfig, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+    def preview_remaining_rows(
+        self, config: ClusterConfig, options: ImportOptions, earlier: ListPreview
+    ) -> ListPreview | None:
         """Preview the rest of an import that is being sent. Blocks, so call it in a thread."""
         with _preview_slots:
             try:

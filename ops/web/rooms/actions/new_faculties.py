@@ -38,7 +38,7 @@ class UnknownFaculties:
     def __bool__(self) -> bool:
         return bool(self.offer.names or self.offer.typos)
 
-    async def add_offered(
+    async def add_offered_faculties(
         self, commands: CommandSender, person: SignedInUser, confirmed_names: Collection[str], people: UserSessions
     ) -> bool:
         """Add the offered faculties and the `confirmed_names` typos, as an operator. Return whether that succeeded."""

@@ -23,7 +23,7 @@ def may_request_rooms(person: SignedInUser) -> bool:
 
 def principal_for_faculty(person: SignedInUser | None, faculty_id: int) -> Principal | None:
     """Return the identity with which the user may change a faculty's requests: an operator, the faculty, or None."""
-    return None if person is None else person.actor_for(faculty_id)
+    return None if person is None else person.actor_for_faculty(faculty_id)
 
 
 def principal_for_faculties(person: SignedInUser | None, faculty_ids: Set[int]) -> Principal | None:

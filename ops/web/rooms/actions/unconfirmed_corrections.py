@@ -13,7 +13,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_effects import pin_to_preview
+from ops.rooms.services.correction_effects import require_previewed_outcome
 from ops.rooms.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
 from ops.rooms.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import today
@@ -101,7 +101,7 @@ class CorrectionPreviews:
             return Res(command.transaction_id, answer.status, answer.code, answer.reason)
         pending_correction = PendingCorrection(
             origin=origin,
-            command=pin_to_preview(command, result),
+            command=require_previewed_outcome(command, result),
             seq=seq,
             calendar=calendar,
             before=old_sections,

@@ -24,8 +24,8 @@ class ClusterStatusCache:
         self._lock = asyncio.Lock()
         self._last_poll_s = float("-inf")
         self._status_by_process: Mapping[str, Any] = {}
-        self._last_seen_us: dict[str, int] = {}
-        self._latencies_us: Counter[int] = Counter()
+        self._last_seen_us_by_process: dict[str, int] = {}
+        self._request_counts_by_latency_us: Counter[int] = Counter()
 
     async def get_status(self) -> ClusterStatus:
         """Return the status of all processes, refreshing it if it is more than a second old."""
@@ -41,14 +41,16 @@ class ClusterStatusCache:
                     for faculty in self._status_by_process["faculties"]
                     if faculty["alive"]
                 ]
-                self._latencies_us = _combine_latencies([*faculties, *interfaces])
+                self._request_counts_by_latency_us = _combine_latencies([*faculties, *interfaces])
                 self._last_poll_s, now_us = time.monotonic(), time.time_ns() // 1_000
-                self._last_seen_us |= {
+                self._last_seen_us_by_process |= {
                     process_label(process): now_us
                     for process in process_entries(self._status_by_process)
                     if process["alive"]
                 }
-        return ClusterStatus(self._status_by_process, dict(self._last_seen_us), self._latencies_us)
+        return ClusterStatus(
+            self._status_by_process, dict(self._last_seen_us_by_process), self._request_counts_by_latency_us
+        )
 
 
 def _combine_latencies(statuses: Iterable[Mapping[str, Any] | None]) -> Counter[int]:

@@ -116,7 +116,7 @@ class LogFollower:
         self._reader_processes: dict[str, SubprocessIterator[LogUpdate]] = {}
         self._wakeup_pipes: list[Connection] = []
         self._last_known_commit: CommittedEvent | None = None
-        self._events_applied = asyncio.Event()
+        self._events_applied_signal = asyncio.Event()
         self._end_seq_by_server: dict[str, int] = {}
         self._diverged_seq_by_server: dict[str, int] = {}
         self._errors_by_server: dict[str, str] = {}
@@ -179,7 +179,7 @@ class LogFollower:
                     pipe.send(self._last_known_commit)
             with suppress(TimeoutError):
                 async with asyncio.timeout(WAKE_INTERVAL_S):
-                    await self._events_applied.wait()
+                    await self._events_applied_signal.wait()
 
     async def batch_hash_at(self, seq: int) -> str | None:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
@@ -237,7 +237,7 @@ class LogFollower:
                 while not self._is_stopping.is_set():
                     update = next(child)
                     work_s = asyncio.run_coroutine_threadsafe(
-                        self._apply_and_time_update(server.name, update), loop
+                        self._apply_update_measuring_cpu(server.name, update), loop
                     ).result()
                     # Reading the whole log at full speed would slow down the server's requests. Later bursts are
                     # not throttled, or pages would fall further behind for as long as the load lasts.
@@ -254,7 +254,7 @@ class LogFollower:
         self._end_seq_by_server.pop(name, None)
         self._diverged_seq_by_server.pop(name, None)
 
-    async def _apply_and_time_update(self, name: str, update: LogUpdate) -> float:
+    async def _apply_update_measuring_cpu(self, name: str, update: LogUpdate) -> float:
         """Apply an update and return its processor time, which excludes pages and other threads."""
         began_s = time.thread_time()
         await self._on_update(name, update)
@@ -280,8 +280,8 @@ class LogFollower:
         if self.history.seq > known_seq:
             self._config.set_logged_settings(logged_settings_from_history(self.history))
             self._on_change(self._history_update_since(known_seq))
-            self._events_applied.set()
-            self._events_applied.clear()
+            self._events_applied_signal.set()
+            self._events_applied_signal.clear()
 
     def _apply_batches(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""

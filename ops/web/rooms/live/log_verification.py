@@ -78,9 +78,9 @@ class LogVerifier:
     def verify_if_stale(self, *, now: bool = False) -> None:
         """Start a verification if the last result is stale or `now` is set, unless one is already running."""
         if not self.is_verifying and (now or time.monotonic() - self._last_verified_s > AGAIN_AFTER_S):
-            self._task = asyncio.create_task(self._verify_all())
+            self._task = asyncio.create_task(self._verify_all_logs())
 
-    async def _verify_all(self) -> None:
+    async def _verify_all_logs(self) -> None:
         local_servers = [server for server in self._servers if (server.data / DATA_FILE).exists()]
         self._results = [await _verify_log(server) for server in local_servers]
         self._last_verified_s = time.monotonic()

@@ -107,7 +107,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         values = {"whose": name, "own": own, "created": created, "has_acted": name in known_people(history)}
         return render_access_page(request, 200, "rooms/access_person.html", **values)
 
-    def change_links(request: Request, form: FormData) -> Response:
+    def create_or_revoke_links(request: Request, form: FormData) -> Response:
         _require_operator(request)
         if "retira" in form:
             name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
@@ -144,7 +144,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
                 return render_access_page(request, link=_NewLink(name, url, code))
         return render_access_page(request, 400, name=name[:NAME_CHARS_MAX], role=role, faculty=faculty, errors=errors)
 
-    def change_tokens(request: Request, form: FormData) -> Response:
+    def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:
             return create_token(request, str(form.get("nombre", "")).strip(), list(map(str, form.getlist("como"))))
         people = get_site_context(request).people
@@ -176,7 +176,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         return render_access_page(request)
 
     async def handle_post(request: Request) -> Response:
-        change = change_links if request.scope["path"] == PATH else change_tokens
+        change = create_or_revoke_links if request.scope["path"] == PATH else create_or_revoke_tokens
         return await run_in_threadpool(change, request, await read_form(request))
 
     return [

@@ -62,7 +62,7 @@ def build_routes(
         """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
         day, weekly_url = (
             parse_date_or_none(values["fecha"]),
-            _general_form_url(values, term, map_builder.catalog(term)),
+            _room_count_form_url(values, term, map_builder.catalog(term)),
         )
         is_operator = operator_principal(current_user(request)) is not None
         # Someone who chose no date is not interrupted if the term is already in use, or if they cannot set its dates.
@@ -87,9 +87,11 @@ def build_routes(
         calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
         faculties = new_request.bookable_faculties(current_user(request), config, history)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
-        is_by_week = not params and map_builder.is_allocated_by_week(term)
+        is_by_week = not params and map_builder.has_only_all_week_requests(term)
         if is_closed or is_by_week or not faculties:
-            return RedirectResponse(_general_form_url(values, term if params else "", map_builder.catalog(term)), 303)
+            return RedirectResponse(
+                _room_count_form_url(values, term if params else "", map_builder.catalog(term)), 303
+            )
         if calendar is None:
             return ask_for_dates(request, values, term)
         if not values["id"]:
@@ -203,7 +205,7 @@ def _fill_default_times(values: dict[str, str], calendar: TermCalendar) -> dict[
     return values | {name: values[name] or default for name, default in defaults.items()}
 
 
-def _general_form_url(values: Mapping[str, str], term: str, catalog: Catalog) -> str:
+def _room_count_form_url(values: Mapping[str, str], term: str, catalog: Catalog) -> str:
     """Return the URL of the form for numbers of rooms, which also serves terms without dates."""
     day, start, end = parse_date_or_none(values["fecha"]), values["desde"], values["hasta"].replace("00:00", "24:00")
     is_lab = any(room.id == values["aula"] and room.kind == LAB for room in catalog.current_rooms)

@@ -25,8 +25,8 @@ from ops.rooms.services.calendar_sections import (
     PROGRAM,
     ROOM,
     TermSections,
-    feed_terms,
     select_sections,
+    terms_shown_in_feeds,
 )
 from ops.terminal.time_zone import is_zone_unknown
 from ops.web.authentication import SignedInUser, UserSessions
@@ -38,7 +38,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attachment_response
 from ops.web.rooms.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
 from ops.web.rooms.views.room_map import RoomMapBuilder, room_map_for_request
-from ops.web.server import get_site_context, long_page_endpoint, render_template, translations_for
+from ops.web.server import get_site_context, render_page_in_worker, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, current_user
 from projections.rooms.domain.term_calendar import InvalidDates
 
@@ -98,12 +98,12 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             selection=selection,
             feeds=feeds,
             is_operator=is_operator,
-            has_feed_terms=bool(feed_terms(history)),
+            has_feed_terms=bool(terms_shown_in_feeds(history)),
             is_zone_unknown=is_zone_unknown(),
             **defaults | values,
         )
 
-    @long_page_endpoint
+    @render_page_in_worker
     def show_calendar_page(request: Request) -> Response:
         return render_page(request, read_selection(request))
 
@@ -134,7 +134,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             return render_page(request, selection, 400, error="calendar.wrong_years")
         return attachment_response(f"{selection.title}.ics", content, MEDIA_TYPE)
 
-    async def change_feeds(request: Request) -> Response:
+    async def create_or_revoke_feeds(request: Request) -> Response:
         person, form = _require_operator(request), await read_form(request)
         selection = read_selection(request)
         people: UserSessions = request.state.people
@@ -167,7 +167,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     return [
         Route(PATH, show_calendar_page),
-        Route(PATH, change_feeds, methods=["POST"]),
+        Route(PATH, create_or_revoke_feeds, methods=["POST"]),
         Route(DOWNLOAD, download_calendar),
         Route(FEED_PATH + "{code}.ics", serve_feed),
     ]

@@ -62,7 +62,7 @@ def room_choices(
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     if action == CLOSE:
         offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
-        return RoomChoices(offered, dates, {}, _timed_requests_by_room(builder, rooms))
+        return RoomChoices(offered, dates, {}, _requests_with_hours_by_room(builder, rooms))
     offered, capacity_warnings = _swap_choices(builder, rooms, departing_occupants, translate)
     return RoomChoices(offered, dates, capacity_warnings, {})
 
@@ -75,7 +75,7 @@ def _occupants_by_room(builder: CorrectionBuilder, rooms: Mapping[str, Room]) ->
     return occupants
 
 
-def _timed_requests_by_room(builder: CorrectionBuilder, rooms: Mapping[str, Room]) -> dict[str, list[int]]:
+def _requests_with_hours_by_room(builder: CorrectionBuilder, rooms: Mapping[str, Room]) -> dict[str, list[int]]:
     requests = {}
     for room, occupants in _occupants_by_room(builder, rooms).items():
         if numbers := [occupant.section.request for occupant in occupants if occupant.when.hours]:

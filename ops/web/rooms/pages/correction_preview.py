@@ -42,7 +42,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.actions.commands import REOPEN, CommandSender, releasing_principal
+from ops.web.rooms.actions.commands import REOPEN, CommandSender, principal_for_release
 from ops.web.rooms.actions.permissions import principal_for_undo
 from ops.web.rooms.actions.unconfirmed_corrections import (
     FIND_ROOM,
@@ -57,7 +57,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
 from ops.web.rooms.views.localization import event_in_words, redirect_with_refusal, refusal_in_words
-from ops.web.rooms.views.selected_meeting import requested_lifecycle
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
@@ -212,9 +212,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         return await redirect_to_preview(request, origin, command)
 
     async def preview_room_search(request: Request) -> Response:
-        lifecycle, translate = requested_lifecycle(request, follower), translations_for(request)
+        lifecycle, translate = require_lifecycle_from_url(request, follower), translations_for(request)
         number = lifecycle.number
-        if (actor := releasing_principal(current_user(request), lifecycle)) is None:
+        if (actor := principal_for_release(current_user(request), lifecycle)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
         section = PlacementQuery(follower.history, lifecycle.term).section(number)

@@ -22,7 +22,7 @@ from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
 from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.rooms.services.shared_closures import moves_before_closing
+from ops.rooms.services.shared_closures import moves_needed_in_other_terms
 from ops.text.corrections import requirements_in_words
 from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations
@@ -35,8 +35,8 @@ from ops.web.rooms.actions.commands import (
     REOPEN,
     SWAP,
     CommandSender,
-    displayed_seq,
     operator_principal,
+    parse_displayed_seq,
 )
 from ops.web.rooms.actions.permissions import principal_for_faculties
 from ops.web.rooms.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
@@ -131,7 +131,9 @@ def build_routes(
             seq=history.seq,
             calendar=builder.calendar,
             problem=problem,
-            required_moves=_required_moves(builder, selected_rooms, fields, translate) if is_refused_closure else (),
+            required_moves=_other_term_move_links(builder, selected_rooms, fields, translate)
+            if is_refused_closure
+            else (),
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
             **scope_template_context(fields, builder.calendar, translate),
@@ -166,7 +168,7 @@ def build_routes(
             if action_name in (MOVE, SWAP)
             else [str(value) for value in form.getlist("elegida")]
         )
-        url, seq = form_url(room_map, form, rooms, reason), displayed_seq(form, follower)
+        url, seq = form_url(room_map, form, rooms, reason), parse_displayed_seq(form, follower)
         if form.get("actualizar"):
             return RedirectResponse(url, 303)
         if find_name_error(reason):
@@ -269,12 +271,12 @@ def _build_correction(
     return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
 
 
-def _required_moves(
+def _other_term_move_links(
     builder: CorrectionBuilder, rooms: Sequence[str], fields: Mapping[str, str], translate: Translations
 ) -> list[tuple[str, str]]:
     """Return the text and the URL of each move that another term needs before rooms can be closed."""
     links = []
-    for term, room, first, last in moves_before_closing(builder.history, builder.close(rooms, move=False)):
+    for term, room, first, last in moves_needed_in_other_terms(builder.history, builder.close(rooms, move=False)):
         text = translate("correct.move_first", room=room, term=term, dates=date_range_in_words(first, last, translate))
         query = {"periodo": term, "accion": MOVE, "aula": room, "desde": str(first), "hasta": str(last)}
         links.append(

@@ -30,7 +30,12 @@ from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
-from projections.rooms.queries.timetable import course_titles, instructor_requests, program_requests, section_requests
+from projections.rooms.queries.timetable import (
+    course_titles,
+    instructor_requests,
+    program_requests,
+    requests_by_section_name,
+)
 
 ROOM, PROGRAM, SECTION, BUILDING, INSTRUCTOR = "aula", "programa", "grupo", "edificio", "docente"
 """The query parameters that select whose schedule is shown."""
@@ -76,7 +81,7 @@ def render_week_page(
     if room is not None:
         days, nearest_meeting = {day: schedule.room_day(room, day) for day in week}, None
     else:
-        days, nearest_meeting = _subject_week(history, context, kind, name, week)
+        days, nearest_meeting = _days_for_search_subject(history, context, kind, name, week)
 
     times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
     hours = displayed_hour_range(context.extent.start, context.extent.end, times)
@@ -118,7 +123,7 @@ def _week_dates(context: ScheduleContext) -> tuple[date, ...]:
     return tuple(first + timedelta(offset) for offset in range(7))
 
 
-def _subject_week(
+def _days_for_search_subject(
     history: RequestHistory, context: ScheduleContext, kind: str, name: str, week: Sequence[date]
 ) -> tuple[dict[date, RoomDay], date | None]:
     """Return the days of a course, section or instructor and, if they are empty, its nearest meeting. Raises a 404."""
@@ -145,7 +150,7 @@ def _requests_for_subject(history: RequestHistory, kind: str, name: str) -> set[
         if kind == PROGRAM:
             requests |= program_requests(history, term, name)
         else:
-            requests_by_name = section_requests if kind == SECTION else instructor_requests
+            requests_by_name = requests_by_section_name if kind == SECTION else instructor_requests
             requests.update(requests_by_name(history, term).get(name, ()))
     return requests
 
@@ -169,7 +174,11 @@ def _build_day_column(
     context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range
 ) -> DayColumn:
     builder, calendar = context.builder, context.schedule.calendar
-    blocks = builder.room_blocks(room, day, room_day, hours) if room else builder.request_blocks(room_day.meetings)
+    blocks = (
+        builder.build_room_day_blocks(room, day, room_day, hours)
+        if room
+        else builder.build_course_day_blocks(room_day.meetings)
+    )
     note = ""
     if not context.schedule.covers(day):
         note = builder.translate("schedule.not_in_term")
@@ -209,7 +218,7 @@ def _render_search_page(request: Request, history: RequestHistory, context: Sche
     if text:
         courses = course_titles(history, term, with_held=not audience.is_public)
         subjects += [Suggestion(PROGRAM, *course) for course in courses.items()]
-        sections = sorted(section_requests(history, term).keys() - courses.keys(), key=name_sort_key)
+        sections = sorted(requests_by_section_name(history, term).keys() - courses.keys(), key=name_sort_key)
         subjects += [Suggestion(SECTION, name) for name in sections]
         subjects += [Suggestion(BUILDING, name) for name in dict.fromkeys(room.building for room in rooms)]
     if text and not audience.is_public:

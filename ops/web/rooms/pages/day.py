@@ -89,7 +89,7 @@ def render_day_page(
         RoomRow(
             room,
             context.url(audience.week_path, aula=room.id),
-            builder.room_blocks(room, day, room_day, hours, search.free),
+            builder.build_room_day_blocks(room, day, room_day, hours, search.free),
         )
         for room, room_day in room_days.items()
     ]
@@ -108,7 +108,7 @@ def render_day_page(
         other_times=other_times,
         found=_search_result_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
-        unplaced=[builder.meeting_block(meeting) for meeting in unplaced],
+        unplaced=[builder.build_meeting_block(meeting) for meeting in unplaced],
         hours=hours,
         now=current_time_css_classes(builder.now, day, hours),
         position=position_css_classes,

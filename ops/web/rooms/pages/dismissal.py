@@ -22,7 +22,7 @@ from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.permissions import may_dismiss, principal_for_faculty
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.selected_meeting import requested_lifecycle
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import CorrectPlacements
@@ -35,7 +35,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
     """Return the routes of the form. With `?volver=hoy`, it returns to the start page instead of the request's."""
 
     def authorize(request: Request) -> tuple[RequestLifecycle, Principal]:
-        lifecycle = requested_lifecycle(request, follower)
+        lifecycle = require_lifecycle_from_url(request, follower)
         if (actor := principal_for_faculty(current_user(request), lifecycle.faculty_id)) is None:
             raise HTTPException(403)
         return lifecycle, actor

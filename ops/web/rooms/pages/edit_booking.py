@@ -12,21 +12,21 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.imports.cells import labels_in
+from nodes.imports.cells import split_labels
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.correction_scope import InvalidCorrection
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.forms import read_form
-from ops.web.rooms.actions.commands import displayed_seq, may_amend_request
+from ops.web.rooms.actions.commands import may_amend_request, parse_displayed_seq
 from ops.web.rooms.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import InvalidField
 from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
 from ops.web.rooms.views.links import request_url
 from ops.web.rooms.views.localization import refusal_in_words
-from ops.web.rooms.views.selected_meeting import booking_editor_for, requested_lifecycle
+from ops.web.rooms.views.selected_meeting import booking_editor_for, require_lifecycle_from_url
 from ops.web.rooms.views.time_input import parse_times_input
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
@@ -50,12 +50,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
     async def edit_booking(request: Request) -> Response:
         is_posted, translate = request.method == "POST", translations_for(request)
         form = await read_form(request) if is_posted else FormData([*request.query_params.multi_items()])
-        lifecycle = requested_lifecycle(request, follower)
+        lifecycle = require_lifecycle_from_url(request, follower)
         if not may_amend_request(current_user(request), lifecycle):
             raise HTTPException(403)
         editor, url, seq = booking_editor_for(request, follower, lifecycle), request_url(lifecycle.number), history.seq
         booking, current = editor.booking, _form_values(editor.booking, translate)
-        shown_seq = max(displayed_seq(form, follower), lifecycle.number)
+        shown_seq = max(parse_displayed_seq(form, follower), lifecycle.number)
         shown = _form_values(booking_of(history, lifecycle.number, shown_seq), translate)
         edited = _edited_values(form, shown, current)
         # The booking form has one field for both. Until the upgrade is finished, only the title can change.
@@ -84,7 +84,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
             command = editor.build_amendment(
-                scope_from_form(form), **_amendment_values(booking, new_name | edited, translate)
+                scope_from_form(form), **_parse_amendment_values(booking, new_name | edited, translate)
             )
             editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated
         except InvalidField as error:
@@ -140,7 +140,7 @@ def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[st
     return edited
 
 
-def _amendment_values(booking: Booking, edited: Mapping[str, str], translate: Translations) -> dict[str, Any]:
+def _parse_amendment_values(booking: Booking, edited: Mapping[str, str], translate: Translations) -> dict[str, Any]:
     """Parse the edited fields to arguments of `BookingEditor.build_amendment`. Raises InvalidField."""
     values: dict[str, Any] = {}
     detail_fields = _detail_fields(booking)
@@ -156,7 +156,7 @@ def _amendment_values(booking: Booking, edited: Mapping[str, str], translate: Tr
             raise InvalidField(ENROLLMENT, translate("amend.bad_enrollment", most=SEATS_MAX))
         values["seats"] = int(enrollment)
     if FEATURES in edited:
-        values["needs"] = tuple(labels_in(edited[FEATURES]))
+        values["needs"] = tuple(split_labels(edited[FEATURES]))
     times = parse_times_input(edited.get(TIMES, ""), booking.calendar, translate)
     if times.problem:
         raise InvalidField(TIMES, times.problem)

@@ -13,8 +13,8 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from ops.web.rooms.views.downloads import EXPORTS, table_download
-from ops.web.server import download_endpoint, translations_for
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.server import run_download_in_worker, translations_for
 
 _FOLDER: Final = Path(__file__).parents[3] / "data/examples"
 _LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
@@ -33,10 +33,10 @@ def build_routes(config: ClusterConfig) -> Sequence[BaseRoute]:
         typed_rows = []
         for row in rows:
             typed_rows.append([int(cell) if cell.isdecimal() else cell for cell in row])
-        return table_download(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
+        return table_download_response(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
 
     return [
-        Route(f"/ejemplos/{url_name}.{suffix}", download_endpoint(partial(download_example, name)))
+        Route(f"/ejemplos/{url_name}.{suffix}", run_download_in_worker(partial(download_example, name)))
         for url_name, name in _LISTS.items()
         for suffix in EXPORTS
     ]

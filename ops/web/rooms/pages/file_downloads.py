@@ -24,7 +24,7 @@ from ops.web.rooms.actions.import_archive import FileStore, StoredFile
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attachment_response
 from ops.web.rooms.views.localization import import_error_in_words
-from ops.web.server import download_endpoint, translations_for
+from ops.web.server import run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 
 PATH: Final = "/periodos/archivos"
@@ -43,7 +43,7 @@ async def downloadable_files(request: Request, store: FileStore) -> list[StoredF
 def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Sequence[BaseRoute]:
     """Return the route of the download."""
 
-    @download_endpoint
+    @run_download_in_worker
     def download_file_with_rooms(request: Request) -> Response:
         translate, loaded = translations_for(request), store.load(request.path_params["key"])
         if loaded is None:

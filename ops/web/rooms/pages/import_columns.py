@@ -18,10 +18,10 @@ from starlette.routing import Route
 
 from nodes.imports import columns as fields
 from nodes.imports import request_rows
-from nodes.imports.cells import whole_number
-from nodes.imports.columns import IGNORED, ColumnVocabulary, column_list
+from nodes.imports.cells import parse_whole_number
+from nodes.imports.columns import IGNORED, ColumnVocabulary, format_columns_option
 from nodes.imports.durations import DURATION_MINUTES_MAX
-from nodes.imports.file_outline import outline_of
+from nodes.imports.file_outline import read_file_outline
 from nodes.imports.files.diagnostics import DURATION_OPTION, InvalidImportFile
 from nodes.imports.requests import RequestImport
 from nodes.imports.rooms import RoomImport
@@ -98,7 +98,7 @@ class UploadedFile(NamedTuple):
     @property
     def default_duration_minutes(self) -> int | None:
         """The minutes that the user entered for meetings without an end, if they are valid."""
-        minutes = whole_number(self.options.get("duracion", "").strip())
+        minutes = parse_whole_number(self.options.get("duracion", "").strip())
         return minutes if minutes and minutes <= DURATION_MINUTES_MAX else None
 
 
@@ -141,7 +141,7 @@ class ColumnChooser:
 
     def store_for_review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
-        preselected_fields = column_list(parsed_file.columns).split(",")
+        preselected_fields = format_columns_option(parsed_file.columns).split(",")
         skipped_rows = parsed_file.left_out if isinstance(parsed_file, RequestImport) else ()
         lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.why)
         file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
@@ -178,7 +178,7 @@ class ColumnChooser:
     ) -> Response:
         translate = translations_for(request)
         sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
-        outline = await run_in_threadpool(outline_of, file.data, self._file_kind.vocabularies, sheets)
+        outline = await run_in_threadpool(read_file_outline, file.data, self._file_kind.vocabularies, sheets)
         preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.titles)))
         file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
         names = dict(translate.table("lists.holds"))

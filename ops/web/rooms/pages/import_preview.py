@@ -101,7 +101,7 @@ class ImportView:
         return {
             "counts": report.counts_by_kind,
             "groups": groups,
-            "plan": self._plan_context(preview) if preview and not job.submission else None,
+            "plan": self._plan_template_context(preview) if preview and not job.submission else None,
             "pending": pending,
             "withdrawn": withdrawn,
             "has_effect": bool(pending or withdrawn),
@@ -132,7 +132,7 @@ class ImportView:
         changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
         unplaced = sorted(rows[RowKind.UNPLACED], key=attrgetter("is_repeated"))
         return {
-            "displaced": self._build_row_group(self._report.displaced_rows, SHOWN_MAX),
+            "displaced": self._build_row_group(self._report.rows_losing_named_rooms, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
             "unclear": self._build_row_group(rows[RowKind.UNCLEAR], SHOWN_MAX),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
@@ -202,7 +202,7 @@ class ImportView:
             names = ", ".join(row.name for row in rows[:SHOWN_LINES])
             yield f"{names}{f'… ({len(rows)})' if rows[SHOWN_LINES:] else ''}: {note}"
 
-    def _plan_context(self, preview: ListPreview) -> Mapping[str, object]:
+    def _plan_template_context(self, preview: ListPreview) -> Mapping[str, object]:
         translate = self._translate
         return {
             "warning": unrelated_list_warning(preview, self._import_job.term, translate),

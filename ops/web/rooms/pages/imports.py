@@ -191,7 +191,9 @@ class _ImportPages:
         if person is None or operator is None:
             raise HTTPException(403)
         confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
-        if not await job.unknown.add_offered(self._command_sender, person, confirmed_names, request.state.people):
+        if not await job.unknown.add_offered_faculties(
+            self._command_sender, person, confirmed_names, request.state.people
+        ):
             return RedirectResponse(f"{PATH}/{key}", 303)
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.reparse_file)
         review = job.review and job.review._replace(notes=parsed_file.notes)
@@ -258,7 +260,7 @@ class _ImportPages:
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.refused is not None  # it can continue only as a new import
-        if is_interrupted or (job.submission is None and _apply_choices(job, fields, person)):
+        if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
             await self._refresh_preview(job, person)
         elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
             if self._is_preview_outdated(job, person):
@@ -308,7 +310,7 @@ class _ImportPages:
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
 
 
-def _apply_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bool:
+def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bool:
     """Apply the choices of a form on the preview. Return whether it had any, so that a new preview is needed."""
     options = job.options
     if "planear" in fields:

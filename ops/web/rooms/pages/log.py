@@ -25,11 +25,11 @@ from ops.web.rooms.actions.permissions import principal_for_faculty, principal_f
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.pages.log_filters import LogFilters
-from ops.web.rooms.views.downloads import table_download
+from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import KINDS, event_in_words, release_start_day
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
-from ops.web.server import download_endpoint, render_template, translations_for
+from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
@@ -123,7 +123,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
             import_id=_undoable_import_id(request, follower, seq),
         )
 
-    @download_endpoint
+    @run_download_in_worker
     def download_moves(request: Request) -> Response:
         """Serve a download that lists the old and new room of each request that a correction moved."""
         translate = translations_for(request)
@@ -145,7 +145,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         headings = [
             translate(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))
         ]
-        return table_download(
+        return table_download_response(
             f"{translate('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows]
         )
 
@@ -221,7 +221,7 @@ async def _room_map_at_event(
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
     room_map = map_builder.get_room_map(term, seq)
-    changed_rooms, sentences = _state_changes(follower, room_map, seq, translate)
+    changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
     revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
     moves = [move for revision in revisions for move in revision.moves]
@@ -253,7 +253,7 @@ async def _room_map_at_event(
     )
 
 
-def _state_changes(
+def _room_state_changes(
     follower: LogFollower, room_map: RoomMap, seq: int, translate: Translations
 ) -> tuple[set[str], list[str]]:
     """Return the rooms whose state event `seq` changed, and a sentence for each new state."""

@@ -32,7 +32,7 @@ class LogFilters:
         self.room_names = list(dict.fromkeys(name for term in terms for name in (*term.catalog.ids, *term.former)))
         self.room = self._read_room_filter()
         self.day = self._read_date("fecha")
-        self._logged_date = self._read_date("registrado")
+        self._log_date_filter = self._read_date("registrado")
         if self.day is not None and not self._is_in_a_term(self.day):
             self.errors["fecha"] = translate("log.no_term_on", date=str(self.day))
         faculty_id = next((known for known in history.faculties if str(known) == self.values["facultad"]), None)
@@ -51,7 +51,7 @@ class LogFilters:
             after=seqs.start - 1,
             before=seqs.stop if before is None else min(before, seqs.stop),
             limit=limit,
-            matches=self._is_listed,
+            matches=self._is_event_shown,
         )
 
     def url_prefix(self, path: str) -> str:
@@ -59,7 +59,7 @@ class LogFilters:
         query = urlencode({name: value for name, value in self.values.items() if value})
         return f"{path}?{query}&" if query else f"{path}?"
 
-    def _is_listed(self, seq: int) -> bool:
+    def _is_event_shown(self, seq: int) -> bool:
         """Return whether an event has a line. Unless a type is chosen, a booking has only that of its answer."""
         if not self._matches(seq):
             return False
@@ -88,13 +88,13 @@ class LogFilters:
     def _seqs_on_logged_date(self) -> range:
         """Return the events that were logged on the selected date, or all events. Log time never decreases."""
         seqs = range(1, self._history.seq + 1)
-        if self._logged_date is None:
+        if self._log_date_filter is None:
             return seqs
 
         def date_ordinal_of_event(seq: int) -> int:
             return local_datetime(self._history.ts_us(seq)).toordinal()
 
-        wanted = self._logged_date.toordinal()
+        wanted = self._log_date_filter.toordinal()
         return seqs[
             bisect_left(seqs, wanted, key=date_ordinal_of_event) : bisect_left(
                 seqs, wanted + 1, key=date_ordinal_of_event

@@ -36,7 +36,7 @@ from ops.web.rooms.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
-    requested_lifecycle,
+    require_lifecycle_from_url,
     selected_meeting,
 )
 from ops.web.server import render_template, translations_for
@@ -76,7 +76,7 @@ def build_routes(
     """Return the routes that prepare a change. They change nothing: the preview's page confirms it."""
 
     def require_changeable_meeting(request: Request, *, restores: bool = False) -> SelectedMeeting:
-        lifecycle = requested_lifecycle(request, follower)
+        lifecycle = require_lifecycle_from_url(request, follower)
         selected = selected_meeting(request, follower, lifecycle)
         is_open = lifecycle.result == CONFIRMED or (restores and lifecycle.is_restorable)
         if selected is None or not (is_open and selected.editor.base.actor):
@@ -128,7 +128,7 @@ def build_routes(
         if destination := request.query_params.get("destino"):
             result_url = meeting_url(selected.lifecycle.number, selected.day, selected.start, destination)
             return await redirect_to_preview(request, selected, MOVE_MEETING, meetings.move(destination), result_url)
-        times = meetings.times_in_room
+        times = meetings.times_in_same_room
         choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, times)
         choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
         count = len(selected.editor.booking.dated_times(times).occurrences())
@@ -229,7 +229,7 @@ def _free_rooms(
     # A booking that asked for one particular room has no such requirement for the next.
     room_names = {normalize_name(room) for room in catalog.ids}
     requirements = Requirements(
-        seats=seats_during(booking.requirements, meetings.times_in_room, meetings.calendar),
+        seats=seats_during(booking.requirements, meetings.times_in_same_room, meetings.calendar),
         needs=tuple(need for need in booking.requirements.needs if normalize_name(need) not in room_names),
     )
     suitable = suitable_rooms(catalog, free, requirements)

@@ -16,12 +16,12 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.cells import labels_in
+from nodes.imports.cells import split_labels
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.services.new_requests import apply_date_range
 from ops.rooms.services.server_requests import build_hold_request, known_program_id
-from ops.rooms.services.submit import lacks_hours
+from ops.rooms.services.submit import were_hours_ignored
 from ops.rooms.services.term_for_import import inherit_denied_row_origin
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
@@ -165,7 +165,9 @@ def build_routes(
         number = await wait_for_request_number(follower, faculty_id, values["id"])
         if number is None:
             return _redirect(WAITING, values)
-        query = "?semana=1" if response.status == ACCEPTED and lacks_hours(program_request.fit, response.fit) else ""
+        query = (
+            "?semana=1" if response.status == ACCEPTED and were_hours_ignored(program_request.fit, response.fit) else ""
+        )
         return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
 
     async def hold_for_review(request: Request) -> Response:
@@ -235,7 +237,7 @@ def _filter_suitable_rooms(
 ) -> RoomMap:
     """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
     seats = int(values["puestos"] or 0) if _is_valid_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
-    requirements = Requirements(seats=seats, needs=tuple(labels_in(values["necesita"])))
+    requirements = Requirements(seats=seats, needs=tuple(split_labels(values["necesita"])))
     faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
     catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
     rooms = suitable_rooms(catalog, catalog.rooms_open_to(faculty_id), requirements)
@@ -299,8 +301,8 @@ def _build_request(
 ) -> ProgramRequest:
     requirements = _requested_times(values, time_input, calendar)._replace(
         seats=int(values["puestos"] or 0),
-        needs=tuple(labels_in(values["necesita"])),
-        wishes=tuple(labels_in(values["prefiere"])),
+        needs=tuple(split_labels(values["necesita"])),
+        wishes=tuple(split_labels(values["prefiere"])),
         group=clean_text(values["grupo"]),
         also=_parse_cross_listed_names(values),
         details=_parse_details_field(values),

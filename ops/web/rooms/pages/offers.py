@@ -18,10 +18,10 @@ from ops.rooms.services.term_for_import import inherit_denied_row_origin
 from ops.web.forms import read_form
 from ops.web.rooms.actions.commands import CommandSender, wait_for_request_number
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.booking_advice import first_offered_day, offer_key
+from ops.web.rooms.views.booking_advice import first_day_for_remedies, remedy_form_key
 from ops.web.rooms.views.links import request_url
 from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.selected_meeting import requested_lifecycle
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import ACCEPTED, DENIED
@@ -29,7 +29,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of
-from projections.rooms.queries.upcoming import remaining_request
+from projections.rooms.queries.upcoming import remaining_requirements
 
 
 def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
@@ -38,7 +38,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def accept_offer(request: Request) -> Response:
         form, person = await read_form(request), current_user(request)
-        denied = requested_lifecycle(request, follower)
+        denied = require_lifecycle_from_url(request, follower)
         if person is None or not person.may_act_as(principals.program(denied.faculty_id)):
             raise HTTPException(403)
         values = {name: str(form.get(name, ""))[:200] for name in ("id", "oferta")}
@@ -47,11 +47,11 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             raise HTTPException(400)
         # A form that is sent again finds its offer gone, because its own request took the room.
         if not follower.requests.find_by_id(transaction_id):
-            first_day = first_offered_day(history, denied)
+            first_day = first_day_for_remedies(history, denied)
             remedies = shortfall_of(
                 history, denied.number, build_explanation(history, denied.number), first_day
             ).remedies
-            remedy = next((remedy for remedy in remedies if offer_key(remedy) == values["oferta"]), None)
+            remedy = next((remedy for remedy in remedies if remedy_form_key(remedy) == values["oferta"]), None)
             if remedy is None:
                 return RedirectResponse(f"{url}?rechazo=OFFER_GONE", 303)
             new_request = _build_remedy_request(
@@ -81,7 +81,9 @@ def _build_remedy_request(
     denied: RequestLifecycle, remedy: Remedy, calendar: TermCalendar | None, first_day: date, transaction_id: str
 ) -> ProgramRequest:
     """Return the request for a denied section's remaining meetings, changed as the remedy says."""
-    requirements = remedy.applied_to(remaining_request(denied.requirements, calendar, first_day))._replace(schedule=())
+    requirements = remedy.applied_to(remaining_requirements(denied.requirements, calendar, first_day))._replace(
+        schedule=()
+    )
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
     request = ProgramRequest(

@@ -23,13 +23,13 @@ from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.actions.commands import CommandSender, releasing_principal
+from ops.web.rooms.actions.commands import CommandSender, principal_for_release
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
 from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.selected_meeting import requested_lifecycle
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
@@ -43,7 +43,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
     selections: Uploads[Collection[str]] = Uploads()
 
     async def show_release_form(request: Request) -> Response:
-        lifecycle, fields = requested_lifecycle(request, follower), request.query_params
+        lifecycle, fields = require_lifecycle_from_url(request, follower), request.query_params
         if lifecycle.result != CONFIRMED:
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         selected_rooms = (
@@ -67,8 +67,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def release_rooms(request: Request) -> Response:
         form = await read_form(request)
-        lifecycle, person = requested_lifecycle(request, follower), current_user(request)
-        principal = releasing_principal(person, lifecycle)
+        lifecycle, person = require_lifecycle_from_url(request, follower), current_user(request)
+        principal = principal_for_release(person, lifecycle)
         reason, selected_rooms = (
             clean_text(str(form.get("motivo", ""))),
             {str(room) for room in form.getlist("aula")},
@@ -106,7 +106,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def answer_proposal(request: Request) -> Response:
         """Accept or reject a proposal, then redirect to the request's page, which also shows any earlier answer."""
-        lifecycle, person = requested_lifecycle(request, follower), current_user(request)
+        lifecycle, person = require_lifecycle_from_url(request, follower), current_user(request)
         accept = (await read_form(request)).get("respuesta") == "si"
         if person is None or not person.may_act_as(principals.faculty(lifecycle.faculty_id)):
             raise HTTPException(403)

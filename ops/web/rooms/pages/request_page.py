@@ -26,13 +26,18 @@ from ops.web.rooms.pages.requests import PATH, request_list_row
 from ops.web.rooms.views.booking_advice import (
     build_remedy_offers,
     describe_room_problems,
-    first_offered_day,
+    first_day_for_remedies,
     prefilled_form_url,
 )
 from ops.web.rooms.views.booking_history import booking_history_entries
 from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with_query
 from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
-from ops.web.rooms.views.selected_meeting import SelectedMeeting, has_ended, requested_lifecycle, selected_meeting
+from ops.web.rooms.views.selected_meeting import (
+    SelectedMeeting,
+    has_ended,
+    require_lifecycle_from_url,
+    selected_meeting,
+)
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.domain.meeting_times import restrict_to_weeks
@@ -65,7 +70,7 @@ def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
 
     async def show_request_page(request: Request) -> Response:
         lifecycle, person, translate = (
-            requested_lifecycle(request, follower),
+            require_lifecycle_from_url(request, follower),
             current_user(request),
             translations_for(request),
         )
@@ -111,7 +116,7 @@ def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
             translations_for(request),
             build_explanation(history, lifecycle.number),
         )
-        shortfall = shortfall_of(history, lifecycle.number, reason, first_offered_day(history, lifecycle))
+        shortfall = shortfall_of(history, lifecycle.number, reason, first_day_for_remedies(history, lifecycle))
         remedies = shortfall.remedies
         if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, lifecycle):
             remedies = other_times_for(history, lifecycle.number, today())

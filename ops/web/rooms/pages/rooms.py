@@ -24,7 +24,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import allowed_corrections, operator_principal
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.day import render_day_page, signed_in_audience
-from ops.web.rooms.views.downloads import EXPORTS, table_download
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.rooms.views.links import booking_url
 from ops.web.rooms.views.room_map import (
     MapBuilding,
@@ -40,7 +40,7 @@ from ops.web.rooms.views.room_map import (
 from ops.web.rooms.views.schedule_context import requested_term
 from ops.web.rooms.views.time_input import parse_times_input
 from ops.web.rooms.views.week_grid import request_url
-from ops.web.server import download_endpoint, long_page_endpoint, render_template, translations_for
+from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
@@ -109,7 +109,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         params = request.query_params
         if "fecha" not in params:
             is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
-            if is_map or map_builder.is_allocated_by_week(requested_term(request, follower.history, map_builder)):
+            if is_map or map_builder.has_only_all_week_requests(requested_term(request, follower.history, map_builder)):
                 return show_room_map(request)
         return render_day_page(request, follower.history, map_builder, signed_in_audience(request, config))
 
@@ -143,7 +143,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             search_query=_search_query_string(room_map, map_builder, search),
             detail=detail,
             book_url=_booking_form_url(room_map, detail.cell, search) if detail and may_book else "",
-            is_default_view=map_builder.is_allocated_by_week(room_map.term),
+            is_default_view=map_builder.has_only_all_week_requests(room_map.term),
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term)
             and operator_principal(current_user(request)) is not None,
@@ -152,7 +152,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             else (),
         )
 
-    @long_page_endpoint
+    @render_page_in_worker
     def show_room_table(request: Request) -> Response:
         room_map, translate, search = (
             room_map_for_request(request, map_builder),
@@ -181,13 +181,13 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             search=search,
         )
 
-    @download_endpoint
+    @run_download_in_worker
     def download_room_table(request: Request) -> Response:
         room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
         headings, rows = _build_room_table(
             follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request)
         )
-        return table_download(room_map.term, request.url.path, headings, rows)
+        return table_download_response(room_map.term, request.url.path, headings, rows)
 
     return [
         Route("/aulas", show_rooms_page),
@@ -306,7 +306,7 @@ def _build_room_detail(
         else _allocation_reason(follower, lifecycle, cell, translate)
     )
     bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
-    by_hour = [booking for booking in bookings if _is_partial(booking.when)]
+    by_hour = [booking for booking in bookings if _leaves_room_partly_free(booking.when)]
     groups, minutes = _weekly_use([booking.when for booking in by_hour])
     return RoomDetail(
         cell,
@@ -328,7 +328,7 @@ def _build_room_detail(
 
 def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
     """Return the number of bookings in a usual week, and the minutes that they occupy."""
-    regular = [dated_times for dated_times in times if not _is_occasional(dated_times)] or times
+    regular = [dated_times for dated_times in times if not _has_only_few_dates(dated_times)] or times
     return len(regular), SLOT_MINUTES * len(
         {slot for dated_times in regular for slot in slots(weekly_hours(dated_times))}
     )
@@ -363,12 +363,12 @@ def _describe_hours_and_dates(dated_times: DatedTimes, translate: Translations) 
     return hours_in_words(weekly_hours(dated_times), translate), date_limits_in_words(dated_times, translate)
 
 
-def _is_occasional(dated_times: DatedTimes) -> bool:
+def _has_only_few_dates(dated_times: DatedTimes) -> bool:
     """Return whether a booking is for a few dates, like an exam, and therefore no part of a usual week."""
     return all(weeks.bit_count() <= EXAM_WEEKS_MAX for _, _, weeks in dated_times.stored.spans)
 
 
-def _is_partial(dated_times: DatedTimes) -> bool:
+def _leaves_room_partly_free(dated_times: DatedTimes) -> bool:
     """Return whether a booking leaves the room to others at some hours or dates."""
     return bool(dated_times.hours) or not dated_times.covers_all_times
 

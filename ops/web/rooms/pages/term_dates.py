@@ -62,7 +62,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         ]
         effects = [
             (effect.name, list(schedule_changes_in_words(effect, translate)))
-            for effect in _saved_effects(follower.history, request.query_params.get("evento", ""))
+            for effect in _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
         ]
         return render_template(
             request,
@@ -118,7 +118,7 @@ def _booking_url(request: Request) -> str:
     return url if url.startswith(f"{BOOKING_PATH}?") else ""
 
 
-def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
+def _effects_of_date_change(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
     """Return the effects of the event that the URL names, if it changed a term's dates."""
     seq = int(seq_text) if seq_text.isdecimal() and len(seq_text) <= len(str(history.seq)) else 0
     note = history.event_summary(seq) if 0 < seq <= history.seq else None

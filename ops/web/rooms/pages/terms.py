@@ -24,7 +24,7 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.actions.commands import CHANGED, CommandSender, displayed_seq, operator_principal
+from ops.web.rooms.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
 from ops.web.rooms.actions.import_archive import FileStore
 from ops.web.rooms.actions.uploads import FileReview, Uploads
 from ops.web.rooms.live.log_follower import LogFollower
@@ -161,7 +161,7 @@ def build_routes(
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
         renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
         losing = partial(requests_losing_rooms, follower.history, upload.term, upload.found.catalog, renamed_rooms)
-        displayed = losing(displayed_seq(form, follower))
+        displayed = losing(parse_displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         rooms = tuple(upload.found.catalog.current_rooms)

@@ -43,7 +43,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
 
-    def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
+    def load_overview_and_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
         params, translate = request.query_params, translations_for(request)
         try:
@@ -64,7 +64,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
 
     async def show_start_page(request: Request) -> Response:
         now, translate, person = time_zone.now(), translations_for(request), current_user(request)
-        overview, day = select_day(request, now)
+        overview, day = load_overview_and_day(request, now)
         faculty_ids, params = user_faculty_ids(person), request.query_params
         number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
@@ -98,7 +98,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     async def redirect_to_day_grid(request: Request) -> Response:
         """Redirect the list of free rooms of earlier releases to the day grid."""
         params = request.query_params
-        overview, day = select_day(request, time_zone.now())
+        overview, day = load_overview_and_day(request, time_zone.now())
         hour = _parse_optional_int(params.get("hora", ""))
         if hour is None or hour not in day.total.free:
             raise HTTPException(404)

@@ -15,10 +15,10 @@ from starlette.routing import BaseRoute, Route
 from ops.rooms.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.downloads import EXPORTS, table_download
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for_request, term_query_prefix
 from ops.web.rooms.views.time_input import TimeInput, parse_hours_input
-from ops.web.server import download_endpoint, long_page_endpoint, render_template, translations_for
+from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.queries.room_status import SHARED
 from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery
@@ -40,7 +40,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
         return UtilizationQuery(follower.history, room_map.term, opening_hours.hours) if room_map.has_begun else None
 
-    @long_page_endpoint
+    @render_page_in_worker
     def show_utilization_page(request: Request) -> Response:
         room_map, translate, opening_hours = (
             room_map_for_request(request, map_builder),
@@ -65,7 +65,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             use_heads=_utilization_headings(translate, BY[group_by]),
         )
 
-    @download_endpoint
+    @run_download_in_worker
     def download_utilization(request: Request) -> Response:
         room_map, translate, opening_hours = (
             room_map_for_request(request, map_builder),
@@ -80,14 +80,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         )
         if group_by is None:
             name = f"{translate('shares.title')} {room_map.term}"
-            return table_download(
+            return table_download_response(
                 name,
                 request.url.path,
                 _faculty_share_headings(translate),
                 _count_rooms_by_faculty(utilization) if utilization else (),
             )
         name = f"{translate('shares.use')} {room_map.term}"
-        return table_download(
+        return table_download_response(
             name,
             request.url.path,
             _utilization_headings(translate, group_by),

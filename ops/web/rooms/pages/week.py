@@ -22,11 +22,11 @@ from ops.rooms.services.export_rows import COLUMNS
 from ops.rooms.services.placement_fields import non_empty_columns
 from ops.rooms.services.timetable import (
     APPENDED_COLUMNS,
-    break_notes,
     closure_notes,
     date_footnotes,
+    term_break_notes,
     timetable_row,
-    unplaced_notes,
+    unplaced_meeting_notes,
 )
 from ops.terminal import time_zone
 from ops.text.meeting_times import duration_in_words
@@ -37,7 +37,7 @@ from ops.web.rooms.actions.commands import allowed_corrections, operator_princip
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.dated_week import BUILDING, PROGRAM, ROOM, render_week_page
 from ops.web.rooms.pages.day import render_day_page, signed_in_audience
-from ops.web.rooms.views.downloads import EXPORTS, table_download
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
 from ops.web.rooms.views.schedule_context import requested_day, requested_term
 from ops.web.rooms.views.week_grid import (
@@ -49,7 +49,7 @@ from ops.web.rooms.views.week_grid import (
     meetings_in_blocks,
     weekly_request_url,
 )
-from ops.web.server import download_endpoint, render_template, translations_for
+from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
@@ -214,9 +214,9 @@ def _timetable_notes(
     history: RequestHistory, room_map: RoomMap, translate: Translations, kind: str, name: str
 ) -> Sequence[str]:
     """Return the breaks, and the limited closures of a room or building or a program's meetings without a room."""
-    breaks = break_notes(room_map.calendar, translate)
+    breaks = term_break_notes(room_map.calendar, translate)
     if kind == PROGRAM:
-        return breaks + unplaced_notes(history, room_map.term, name, translate, room_map.today)
+        return breaks + unplaced_meeting_notes(history, room_map.term, name, translate, room_map.today)
     rooms = {cell.room.id for cell in room_map.cells if name == (cell.room.id if kind == ROOM else cell.room.building)}
     return breaks + closure_notes(history, room_map.term, rooms, translate, room_map.today)
 
@@ -282,7 +282,7 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
                 raise HTTPException(404, translations_for(request)("week.none_such", name=name))
         return " ".join((*names, room_map.term)), meetings
 
-    @download_endpoint
+    @run_download_in_worker
     def download_timetable(request: Request) -> Response:
         name, meetings = select_meetings(request)
         translate = translations_for(request)
@@ -290,6 +290,6 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
         extra_columns = non_empty_columns(rows, APPENDED_COLUMNS)
         headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in extra_columns)]
         cells = [[row.get(column) for column in (*COLUMNS, *extra_columns)] for row in rows]
-        return table_download(name, request.url.path, headings, cells)
+        return table_download_response(name, request.url.path, headings, cells)
 
     return [Route(f"{PATH}.{kind}", download_timetable) for kind in EXPORTS]

@@ -37,12 +37,12 @@ class Offer(NamedTuple):
     url: str = ""
 
 
-def first_offered_day(history: RequestHistory, lifecycle: RequestLifecycle) -> date:
+def first_day_for_remedies(history: RequestHistory, lifecycle: RequestLifecycle) -> date:
     time, calendar = now(), find_term_calendar(history, lifecycle.term, {})
     return first_remaining_day(lifecycle.requirements.times, calendar, time.date(), time.hour * 60 + time.minute)
 
 
-def offer_key(remedy: Remedy) -> str:
+def remedy_form_key(remedy: Remedy) -> str:
     """Identify a remedy in a form, so that exactly the rooms and times that the page showed are booked."""
     return short_digest(repr(remedy))
 
@@ -64,7 +64,7 @@ def build_remedy_offers(
             yield Offer(text, translate("meeting.reschedule"), url=url)
         else:
             action = translate("shortfall.book", count=len(remedy.rooms), room=remedy.rooms[0])
-            yield Offer(text, action, key=offer_key(remedy) if may_book else "")
+            yield Offer(text, action, key=remedy_form_key(remedy) if may_book else "")
 
 
 def describe_room_problems(

@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from es.name_validation import clean_text, find_name_error
-from nodes.imports.cells import labels_in
+from nodes.imports.cells import split_labels
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.new_requests import apply_date_range, validate_details
 from ops.terminal.time_zone import today
@@ -22,7 +22,7 @@ from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times
-from projections.rooms.domain.requested_dates import resolve_dates, span_on
+from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.queries.availability import Availability
@@ -59,7 +59,7 @@ class BookingForm:
         self.meetings: Sequence[Occurrence] = ()
         self.free_rooms: Sequence[Room] = ()
         self._requirements = Requirements()
-        self._skipped_days: list[date] = []
+        self._days_skipped_for_breaks: list[date] = []
         self._validate_text_fields()
         try:
             self._requirements = self._read_times()._replace(
@@ -114,7 +114,7 @@ class BookingForm:
 
     def skipped_dates(self) -> str:
         """List the dates that a repetition leaves out because they are in a break."""
-        days = [date_in_words(day, self._translate) for day in self._skipped_days]
+        days = [date_in_words(day, self._translate) for day in self._days_skipped_for_breaks]
         return join_with_and(days, self._translate) if days else ""
 
     def free_until(self) -> int | None:
@@ -135,7 +135,7 @@ class BookingForm:
         suggestions = []
         for candidates in (earlier, shorter, later):
             for times in candidates:
-                spans = (span_on(meeting.day, *times, self.calendar) for meeting in self.meetings)
+                spans = (span_on_date(meeting.day, *times, self.calendar) for meeting in self.meetings)
                 if self._rooms_free_during(Times.of_spans(spans)):
                     suggestions.append(("-".join(map(format_time_input, times)), time_range_in_words(*times)))
                     break
@@ -175,7 +175,7 @@ class BookingForm:
         return int(text)
 
     def _read_features(self) -> tuple[str, ...]:
-        features = tuple(labels_in(self._form_values["necesita"]))
+        features = tuple(split_labels(self._form_values["necesita"]))
         if len(features) > LABELS_ASKED_MAX:
             raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
         return features
@@ -194,8 +194,8 @@ class BookingForm:
         )
         if last < first:
             raise InvalidField("ultimo", translate("single_date.reversed", first=first, last=last))
-        days = _repeated_days(first, last, repetition)
-        self._skipped_days = [day for day in days if calendar.break_on(day)]
+        days = _expand_repetition_dates(first, last, repetition)
+        self._days_skipped_for_breaks = [day for day in days if calendar.break_on(day)]
         class_days = [day for day in days if not calendar.break_on(day)]
         if not class_days:
             raise InvalidField("fecha", translate("book.wrong.no_meeting"))
@@ -206,7 +206,7 @@ class BookingForm:
         return apply_date_range(Requirements(hours=hours), calendar, first, last)
 
 
-def _repeated_days(first: date, last: date, repetition: str) -> list[date]:
+def _expand_repetition_dates(first: date, last: date, repetition: str) -> list[date]:
     step = {WORKDAYS: 1, WEEKLY: 7, BIWEEKLY: 14}[repetition]
     days = [first + timedelta(offset) for offset in range(0, (last - first).days + 1, step)]
     return [day for day in days if day.weekday() < _SATURDAY] if repetition == WORKDAYS else days

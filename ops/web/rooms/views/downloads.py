@@ -16,7 +16,7 @@ EXPORTS: Final = (CSV, XLSX)
 _XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
-def table_download(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
+def table_download_response(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
     """Return a table as a download, in the format given by the suffix of `path`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:

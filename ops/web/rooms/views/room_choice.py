@@ -13,7 +13,7 @@ from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import span_on
+from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.policies.best_fit import available_rooms
@@ -46,7 +46,7 @@ def room_problems(
         days = [
             date_in_words(meeting.day, translate)
             for meeting in calendar.occurrences(times)
-            if parts & ~availability.free_during(Times((span_on(*meeting, calendar),)))
+            if parts & ~availability.free_during(Times((span_on_date(*meeting, calendar),)))
         ]
         if len(days) > _DATES_SHOWN + 1:
             days[_DATES_SHOWN:] = [translate("book.more_dates", count=len(days) - _DATES_SHOWN)]
@@ -84,7 +84,7 @@ def free_until(availability: Availability, room: Room, meeting: Occurrence) -> i
     starts = range(meeting.end, _DAY_MINUTES, SLOT_MINUTES)
 
     def is_used_by_slot(start: int) -> bool:
-        span = span_on(meeting.day, meeting.start, start + SLOT_MINUTES, calendar)
+        span = span_on_date(meeting.day, meeting.start, start + SLOT_MINUTES, calendar)
         return bool(parts & ~availability.free_during(Times((span,))))
 
     index = bisect_left(starts, True, key=is_used_by_slot)

@@ -201,7 +201,7 @@ class RoomMapBuilder:
         """Return the extent of a grid that fits all of a term's meetings (see `timetable_extent`)."""
         return self._cached_grid_extent(term, self._follower.history.seq)
 
-    def is_allocated_by_week(self, term: str) -> bool:
+    def has_only_all_week_requests(self, term: str) -> bool:
         """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""
         if self.grid_extent(term) is not None:
             return False

@@ -128,13 +128,14 @@ class BlockBuilder:
             texts += [meeting.faculty, *(text for _, text in requirements.details)]
         return _search_key(self.sought) in " ".join(map(_search_key, texts))
 
-    def room_blocks(
+    def build_room_day_blocks(
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
     ) -> list[Block]:
         """Return a room's day in order of time. `wanted` is a free interval that gets a slot of its own."""
         meetings = self.visible_meetings(room_day.meetings)
         blocks = [
-            self.meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings)) for meeting in meetings
+            self.build_meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings))
+            for meeting in meetings
         ]
         blocks += [self._closure_block(closure, room) for closure in room_day.closures]
         busy_times = room_day.busy_times()
@@ -149,7 +150,7 @@ class BlockBuilder:
                 blocks += self._free_slot_blocks(room, day, start, end)
         return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
 
-    def request_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
+    def build_course_day_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
         """Return one day of a course or instructor. A meeting that only changed rooms appears once, at its new room."""
         current, former_rooms = [], {}
         for meeting in self.visible_meetings(meetings):
@@ -160,7 +161,7 @@ class BlockBuilder:
                 current.append((meeting, when))
         blocks = []
         for meeting, when in current:
-            block, room = self.meeting_block(meeting), meeting.room.id if meeting.room else ""
+            block, room = self.build_meeting_block(meeting), meeting.room.id if meeting.room else ""
             former_room = former_rooms.get((meeting.request, when, room))
             if former_room and not block.note:
                 note = self.translate("placements.moved", to=room, room=former_room)
@@ -168,7 +169,7 @@ class BlockBuilder:
             blocks.append(block)
         return blocks
 
-    def meeting_block(
+    def build_meeting_block(
         self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()
     ) -> Block:
         """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""

@@ -22,7 +22,7 @@ from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import span_on
+from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.store import CLOSED, CONFIRMED, RELEASED
 from projections.rooms.queries.effects import booking_of
@@ -65,7 +65,7 @@ class SelectedMeeting(NamedTuple):
         return (meeting.day, meeting.start) == (self.day, self.start)
 
 
-def requested_lifecycle(request: Request, follower: LogFollower) -> RequestLifecycle:
+def require_lifecycle_from_url(request: Request, follower: LogFollower) -> RequestLifecycle:
     """Return the request whose number is in the path or in the parameter `solicitud`. Raises HTTPException."""
     number = str(request.path_params.get("number", request.query_params.get("solicitud", "")))[:_NUMBER_CHARS_MAX]
     lifecycle = (
@@ -79,7 +79,7 @@ def requested_lifecycle(request: Request, follower: LogFollower) -> RequestLifec
 def booking_editor_for(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> BookingEditor:
     """Return a booking's editor. Its actor is empty if the user may not change the faculty's bookings."""
     person = current_user(request)
-    actor = None if person is None else person.actor_for(lifecycle.faculty_id)
+    actor = None if person is None else person.actor_for_faculty(lifecycle.faculty_id)
     base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "")
     return BookingEditor(booking_of(follower.history, lifecycle.number), base)
 
@@ -116,4 +116,4 @@ def has_ended(meeting: Occurrence) -> bool:
 
 def rooms_of_meeting(booking: Booking, meeting: Occurrence) -> list[Room]:
     assert booking.calendar is not None, "only a term with dates has meetings"
-    return list(booking.rooms_during(Times((span_on(*meeting, booking.calendar),))))
+    return list(booking.rooms_during(Times((span_on_date(*meeting, booking.calendar),))))

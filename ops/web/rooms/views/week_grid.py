@@ -101,7 +101,7 @@ def build_grid_blocks(meetings: Iterable[Meeting], start: int, end: int) -> Iter
     `meetings` must be sorted; an all-week one fills the column.
     """
     minute = start
-    for overlapping_meetings in _overlapping_groups(meetings):
+    for overlapping_meetings in _group_overlapping_meetings(meetings):
         first, last = (
             max(overlapping_meetings[0].start, start),
             min(max(meeting.end for meeting in overlapping_meetings), end),
@@ -154,7 +154,7 @@ def mark_closed_periods(
             yield block._replace(start=minute)
 
 
-def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
+def _group_overlapping_meetings(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
     """Split sorted meetings into groups that overlap."""
     overlapping_meetings: list[Meeting] = []
     for meeting in meetings:

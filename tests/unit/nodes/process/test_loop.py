@@ -72,8 +72,8 @@ def test_loop_wakes_up_at_the_deadline() -> None:
 
 def test_drain_returns_at_most_its_limit() -> None:
     context = sockets.context()
-    router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    dealer = sockets.request_dealer(context, sockets.bound_endpoint(router), principals.server("a"), OPEN)
+    router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
+    dealer = sockets.connect_request_dealer(context, sockets.bound_endpoint(router), principals.server("a"), OPEN)
     assert dealer.poll(60_000, 2), "the dealer must connect"
     for number in range(10):
         dealer.send_multipart([b"", b"%d" % number])

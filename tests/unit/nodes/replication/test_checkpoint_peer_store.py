@@ -10,7 +10,7 @@ import pytest
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, encode
 from nodes.keys.key_management import revoke_keys, rotate_keys
 from nodes.keys.principals import server
-from nodes.keys.public_keys import save_allowed
+from nodes.keys.public_keys import add_to_allow_list
 from nodes.keys.secret_keys import load_secret
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints.files import newest_checkpoints_path, replace
@@ -144,7 +144,7 @@ def test_stored_checkpoint_is_valid_again_when_its_key_is_allowed_again(
     revoke_keys(keys, server("a"))
     signing_keys.refresh()
     assert reloading_store.checkpoints_of("a") == ()
-    save_allowed(keys, public)
+    add_to_allow_list(keys, public)
     signing_keys.refresh()
     assert reloading_store.checkpoints_of("a") == (checkpoint,)
 

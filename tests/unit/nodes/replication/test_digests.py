@@ -93,7 +93,7 @@ def test_digest_covers_the_state_at_the_digest_point_and_is_resent(primary: Prim
 def test_the_fork_is_confirmed_only_by_an_equal_digest(primary: Primary, is_equal: bool) -> None:
     primary.reach_point()
     process, confirmations = primary.digests._job.process, []
-    process.confirm = lambda: confirmations.append(process.seq)
+    process.mark_digest_confirmed = lambda: confirmations.append(process.seq)
     [own] = primary.await_child()
     primary.digests.on_message(own._replace(node="b", seq=own.seq - 1))
     assert confirmations == []

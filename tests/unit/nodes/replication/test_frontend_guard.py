@@ -72,7 +72,7 @@ def receive(front, guard):
     """Return a function that sends one message to the front end's socket and lets the guard handle it."""
     context, loop = sockets.context(), Loop()
     authenticator = Authenticator(NoSecurity(), loop, context, ROLES)
-    router = sockets.request_router(context, "tcp://127.0.0.1:*", NoSecurity())
+    router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", NoSecurity())
     front.door = Listener(authorization.REQUESTS, router, authenticator, loop, context, guard.on_ready)
     client = context.socket(zmq.DEALER)
     client.connect(sockets.bound_endpoint(router))

@@ -9,9 +9,9 @@ import pytest
 from nodes.replication.heartbeat_format import (
     ALIVE_TOPIC,
     ServerHeartbeat,
-    decode_node_beat,
-    encode_alive_beat,
-    encode_node_beat,
+    decode_node_heartbeat,
+    encode_legacy_heartbeat,
+    encode_node_heartbeat,
 )
 
 HEARTBEAT = ServerHeartbeat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555", ("a", "b"))
@@ -21,28 +21,28 @@ HEARTBEAT = ServerHeartbeat("a", "primary", 4, 120, True, "tcp://127.0.0.1:5555"
     "heartbeat", [HEARTBEAT, HEARTBEAT._replace(waits_for="the witness")], ids=["content", "waiting"]
 )
 def test_node_heartbeat_round_trips(heartbeat: ServerHeartbeat) -> None:
-    frame = encode_node_beat(heartbeat)
+    frame = encode_node_heartbeat(heartbeat)
     assert frame.startswith(b"NODE {")
-    assert decode_node_beat(frame) == heartbeat
+    assert decode_node_heartbeat(frame) == heartbeat
 
 
 def test_heartbeat_omits_waits_for_when_it_is_unset() -> None:
-    fields = json.loads(encode_node_beat(HEARTBEAT).removeprefix(b"NODE "))
+    fields = json.loads(encode_node_heartbeat(HEARTBEAT).removeprefix(b"NODE "))
     assert list(fields) == ["node", "role", "epoch", "seq", "active", "requests", "in_sync"]
 
 
 def test_legacy_heartbeat_has_the_configured_role_followed_by_json() -> None:
-    frame = encode_alive_beat(HEARTBEAT, is_central=True)
+    frame = encode_legacy_heartbeat(HEARTBEAT, is_central=True)
     assert frame.startswith(ALIVE_TOPIC)
     prefix, _, text = frame.decode().partition(" ")
     assert prefix == "HB_ALIVE:PRIMARY"
     assert json.loads(text) == {"node": "a", "role": "primary", "epoch": 4, "seq": 120, "active": True}
-    assert encode_alive_beat(HEARTBEAT, is_central=False).startswith(b"HB_ALIVE:BACKUP ")
+    assert encode_legacy_heartbeat(HEARTBEAT, is_central=False).startswith(b"HB_ALIVE:BACKUP ")
 
 
 def test_legacy_heartbeat_cannot_be_encoded_for_a_passive_server() -> None:
     with pytest.raises(AssertionError):
-        encode_alive_beat(HEARTBEAT._replace(active=False), is_central=True)
+        encode_legacy_heartbeat(HEARTBEAT._replace(active=False), is_central=True)
 
 
 @pytest.mark.parametrize(
@@ -55,16 +55,16 @@ def test_legacy_heartbeat_cannot_be_encoded_for_a_passive_server() -> None:
         b"HB_ALIVE:PRIMARY {}",
         b"NODE " + b"[" * 3_000,
         b"NODE \xff",
-        encode_node_beat(HEARTBEAT) + b" " * 5_000,
-        encode_node_beat(HEARTBEAT).replace(b"true", b"1"),
-        encode_node_beat(HEARTBEAT).replace(b":4,", b":-4,"),
-        encode_node_beat(HEARTBEAT).replace(b":4,", b":4.0,"),
-        encode_node_beat(HEARTBEAT).replace(b'["a","b"]', b"7"),
-        encode_node_beat(HEARTBEAT).replace(b'["a","b"]', b'"ab"'),
-        encode_node_beat(HEARTBEAT).replace(b'["a","b"]', b'["a","\\ud800"]'),
-        encode_node_beat(HEARTBEAT).replace(b'["a","b"]', b'["a","\xed\xa0\x80"]'),
-        encode_node_beat(HEARTBEAT).replace(b'["a","b"]', b"[" + b'"a",' * 16 + b'"b"]'),
+        encode_node_heartbeat(HEARTBEAT) + b" " * 5_000,
+        encode_node_heartbeat(HEARTBEAT).replace(b"true", b"1"),
+        encode_node_heartbeat(HEARTBEAT).replace(b":4,", b":-4,"),
+        encode_node_heartbeat(HEARTBEAT).replace(b":4,", b":4.0,"),
+        encode_node_heartbeat(HEARTBEAT).replace(b'["a","b"]', b"7"),
+        encode_node_heartbeat(HEARTBEAT).replace(b'["a","b"]', b'"ab"'),
+        encode_node_heartbeat(HEARTBEAT).replace(b'["a","b"]', b'["a","\\ud800"]'),
+        encode_node_heartbeat(HEARTBEAT).replace(b'["a","b"]', b'["a","\xed\xa0\x80"]'),
+        encode_node_heartbeat(HEARTBEAT).replace(b'["a","b"]', b"[" + b'"a",' * 16 + b'"b"]'),
     ],
 )
 def test_malformed_heartbeat_decodes_to_none(frame: bytes) -> None:
-    assert decode_node_beat(frame) is None
+    assert decode_node_heartbeat(frame) is None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from es.replication.clock_reading import ClockReading
-from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_heartbeat
 from nodes.replication.heartbeat_schedule import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert
 from projections.rooms.machine import NAME
@@ -32,13 +32,13 @@ def test_active_server_publishes_node_and_legacy_heartbeats(servers: SimulatedSe
     node_frame, legacy_frame = heartbeats(servers, "a").due_heartbeats(servers.now)
     node = servers.replica("a").node
     heartbeat = ServerHeartbeat("a", "primary", node.epoch, node.chain.head.seq, True, ENDPOINT, ("a", "b"))
-    assert decode_node_beat(node_frame) == heartbeat
+    assert decode_node_heartbeat(node_frame) == heartbeat
     assert legacy_frame.startswith(b"HB_ALIVE:PRIMARY ")
 
 
 def test_passive_server_publishes_no_legacy_heartbeat(servers: SimulatedServers) -> None:
     [frame] = heartbeats(servers, "b").due_heartbeats(servers.now)
-    heartbeat = decode_node_beat(frame)
+    heartbeat = decode_node_heartbeat(frame)
     assert heartbeat is not None
     assert (heartbeat.node, heartbeat.role, heartbeat.active) == ("b", "backup", False)
 

@@ -84,7 +84,7 @@ def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
     context, loop, inbox = sockets.context(), Loop(), Inbox()
     links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
-    backup_socket = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
+    backup_socket = sockets.connect_repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
 
     def is_reachable_after_ack(cluster_id: str) -> bool:
         backup_socket.poll(60_000, zmq.POLLOUT)
@@ -109,7 +109,7 @@ def test_handover_notice_reaches_a_backup_to_which_the_primary_has_not_reconnect
     context, loop, inbox = sockets.context(), Loop(), Inbox()
     links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
     # The backup is connected to the primary, but nothing listens on the backup's own repair port.
-    backup_socket = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
+    backup_socket = sockets.connect_repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
     backup_socket.poll(60_000, zmq.POLLOUT)
     backup_socket.send(pack(Ack("c", 1, Member("b", "b1"), 1, GENESIS_HASH)))
     while not inbox.received:

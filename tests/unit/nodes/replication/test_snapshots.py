@@ -87,17 +87,17 @@ def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
 def test_snapshot_is_written_by_a_subprocess_after_enough_new_events(config: ClusterConfig, log: LmdbLog) -> None:
     snapshots = snapshots_of(config)
     snapshots.on_turn(SNAPSHOT_EVENTS - 1)
-    assert snapshots._process is None
+    assert snapshots._writer_process is None
     snapshots.on_turn(SNAPSHOT_EVENTS)
-    assert snapshots._process is not None
-    assert snapshots._process.wait() == 0
+    assert snapshots._writer_process is not None
+    assert snapshots._writer_process.wait() == 0
     state = snapshots.state(log)
     assert (state.seq, state.machines["ledger"].to_plain()[0]) == (CREDITS - 1, CREDITS - 1)
     snapshots.on_turn(2 * SNAPSHOT_EVENTS - 1)
     snapshots.on_turn(2 * SNAPSHOT_EVENTS - 1)
-    assert snapshots._process is None
+    assert snapshots._writer_process is None
     snapshots.on_turn(2 * SNAPSHOT_EVENTS)
-    process = snapshots._process
+    process = snapshots._writer_process
     assert process is not None
     snapshots.close()
     assert process.returncode is not None
@@ -109,8 +109,8 @@ def test_snapshot_is_written_at_once_after_a_key_rotation(config: ClusterConfig,
     rotate_keys(config.keys, principals.server("a"), keep_old=False)
     assert keys.refresh()
     snapshots.on_turn(CREDITS)
-    assert snapshots._process is not None
-    assert snapshots._process.wait() == 0
+    assert snapshots._writer_process is not None
+    assert snapshots._writer_process.wait() == 0
     assert snapshots.state(log).seq == CREDITS - 1
 
 

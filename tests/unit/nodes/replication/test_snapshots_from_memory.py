@@ -73,7 +73,7 @@ class Server:
             assert snapshot.belongs_to(self.log)
 
     def assert_written_from_the_log(self):
-        assert self.snapshots._process.wait() == 0
+        assert self.snapshots._writer_process.wait() == 0
         self.assert_snapshots_equal_a_replay_to(COMMITTED)
 
 
@@ -96,9 +96,9 @@ def test_confirmed_forks_write_successive_snapshots(server):
         fed = seq - 2
         server.snapshots.on_turn(fed)
         fork = server.fork_at(seq)
-        fork.confirm()
+        fork.mark_digest_confirmed()
         server.finish(fork, seq)
-        assert server.snapshots._process is None
+        assert server.snapshots._writer_process is None
         server.assert_snapshots_equal_a_replay_to(seq)
 
 
@@ -118,7 +118,7 @@ def test_a_corrupted_buffer_is_not_saved(server):
     batches[4] = batches[4]._replace(data=batches[4].data.replace(b"credit 4", b"credit X"))
     server.snapshots.on_committed(batches)
     fork = server.fork_at(12)
-    fork.confirm()
+    fork.mark_digest_confirmed()
     server.finish(fork, 12)
     assert "do not lead from the previous snapshot" in fork.failure()
     server.assert_written_from_the_log()

@@ -21,7 +21,7 @@ from nodes.config.cluster import BASE_PORTS, ConfigError
 from nodes.config.file import render_toml
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
-from nodes.rooms.faculty.io_shell import settings_of
+from nodes.rooms.faculty.io_shell import build_faculty_settings
 from ops.cluster.prometheus.command import prometheus_port as prometheus_port
 from ops.config import directory as cluster_dir
 from ops.config.directory import (
@@ -217,7 +217,7 @@ def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path)
     def in_effect(name: str, **options: Any) -> list[bool]:
         config = prepare_cluster(tmp_path / name, overrides={}, **options)
         added = [cluster_dir.build_new_faculty_config(config, tmp_path / name, len(config.faculties) + 1, None)]
-        return [settings_of(config, faculty).one_round_trip for faculty in (*config.faculties, *added)]
+        return [build_faculty_settings(config, faculty).one_round_trip for faculty in (*config.faculties, *added)]
 
     assert in_effect("new", faculties=2) == [True] * 3
     assert in_effect("new", faculties=3) == [True] * 4

@@ -16,7 +16,7 @@ import click
 import pytest
 from click.testing import CliRunner, Result
 
-from nodes.keys.public_keys import new_keys, public_directory, public_key_file_name, save_allowed, save_public
+from nodes.keys.public_keys import add_to_allow_list, new_keys, public_directory, public_key_file_name, save_public_key
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import faculty, principal, server
 from ops.cli import cli
@@ -164,7 +164,7 @@ def test_old_key_kept_by_rotation_is_flagged_until_revoked(cluster: Path) -> Non
     assert all(row["problem"] is None for row in rows(cluster))
 
     foreign_key = new_keys(principal("program:1/*"), "2001-01-31T12:00:00Z").public
-    save_allowed(cluster / "elsewhere", foreign_key)
+    add_to_allow_list(cluster / "elsewhere", foreign_key)
     (path,) = (cluster / "elsewhere/allowed").iterdir()
     assert f"still allowed: program:1/* {new}" in keys(cluster, "allow", path)
 
@@ -349,7 +349,7 @@ def test_request_to_a_faculty_with_a_revoked_key_is_not_sent(cluster: Path) -> N
 @pytest.mark.parametrize("verb", ["new", "allow", "revoke", "rotate"])
 def test_key_change_is_reported_on_stderr_if_stdout_is_full(cluster: Path, tmp_path: Path, verb: str) -> None:
     public = new_keys(faculty(2), "2001-01-01T00:00:00Z").public
-    save_public(tmp_path, public)
+    save_public_key(tmp_path, public)
     argument = {
         "new": "operator:ana",
         "allow": str(public_directory(tmp_path) / public_key_file_name(public)),

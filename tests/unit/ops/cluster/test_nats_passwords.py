@@ -63,7 +63,7 @@ def test_commands_and_backups_mask_the_password(tmp_path: Path, monkeypatch: pyt
     config = load(directory / "aulario.toml", {}, {})
     monkeypatch.setattr(jetstream_setup, "ANSWERS_WITHIN_S", 0.1)
     with pytest.raises(CommandExit) as error:
-        jetstream_setup.fill_stream(config, config.engine)
+        jetstream_setup.copy_log_to_stream(config, config.engine)
     for output in [*outputs, str(error.value)]:
         assert "nats://ana:***@127.0.0.1" in output
         assert SECRET not in output

@@ -35,11 +35,17 @@ def new_cluster(directory, **options):
     ],
 )
 def test_unknown_names_are_split_into_new_faculties_and_typos(unknown, new, typos):
-    assert FacultyResolver({1: "Ingeniería", 2: "Ciencias", 3: "CAS"}).split_unknown(unknown) == (new, typos)
+    assert FacultyResolver({1: "Ingeniería", 2: "Ciencias", 3: "CAS"}).find_new_faculties_and_typos(unknown) == (
+        new,
+        typos,
+    )
 
 
 def test_confirmed_faculty_name_is_added_although_it_resembles_an_existing_one():
-    assert FacultyResolver({1: "Medicina"}).split_unknown({"Medicine": 1}, ["medicine"]) == (["Medicine"], {})
+    assert FacultyResolver({1: "Medicina"}).find_new_faculties_and_typos({"Medicine": 1}, ["medicine"]) == (
+        ["Medicine"],
+        {},
+    )
 
 
 def test_new_faculties_get_ids_that_no_faculty_has_had(tmp_path):

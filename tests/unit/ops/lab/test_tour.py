@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from nodes.config.cluster import BOTH
-from nodes.rooms.catalog_file import catalog_text, configured_machine
+from nodes.rooms.catalog_file import create_configured_machine, format_catalog_csv
 from nodes.rooms.server.frontend_core import _COMMANDS
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
@@ -32,18 +32,18 @@ class InProcessCluster:
     """The configuration and the state machine of a tour, with the faculties' part done in place."""
 
     def __init__(self, directory, today):
-        self.config = prepare_cluster(directory, pattern=BOTH, rooms=catalog_text(campus_rooms()), overrides={})
-        self.driver = Driver(configured_machine(self.config))
+        self.config = prepare_cluster(directory, pattern=BOTH, rooms=format_catalog_csv(campus_rooms()), overrides={})
+        self.driver = Driver(create_configured_machine(self.config))
         self.term = InventedTerm(self.config.term, today)
         self.program_ids = {
             (faculty.id, name): number for faculty in self.config.faculties for number, name in faculty.programs.items()
         }
         self.driver.begin_epoch()
-        self.send(None, self.term.dates_request())
+        self.send(None, self.term.build_term_dates_request())
         sections = [*self.term.sections, self.term.section_to_be_denied()]
         *self.grants, self.denial = [self.send(section.faculty_id, section.to_request()) for section in sections]
-        self.send(None, self.term.cancellation_request())
-        self.closure = self.send(None, self.term.closure_request())
+        self.send(None, self.term.build_cancellation_request())
+        self.closure = self.send(None, self.term.build_room_closure_request())
 
     def send(self, faculty_id, message):
         if isinstance(message, ProgramRequest):

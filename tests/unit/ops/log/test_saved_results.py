@@ -16,7 +16,7 @@ from es.log.lmdb_log import LmdbLog
 from nodes.rooms.wire import admin_reply, result_message
 from nodes.rooms.wire.schema import Receipt, fields_of
 from ops.log.audit import check_logs
-from ops.log.saved_results import read_results
+from ops.log.saved_results import read_saved_results
 from projections.rooms.commands import Change, CloseTerm, Correct, Release, TermChangeResult, TermResult
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -72,7 +72,7 @@ class SavedResults:
         """Check the lines against the log, and return the findings."""
         file = self.data_dir / "results.jsonl"
         file.write_text("".join(json.dumps(line) + "\n" for line in lines))
-        return check_logs((self.data_dir,), read_results(file), not_here)
+        return check_logs((self.data_dir,), read_saved_results(file), not_here)
 
 
 @pytest.fixture(scope="module")

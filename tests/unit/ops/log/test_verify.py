@@ -17,7 +17,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, checkpoint_at, sign
 from nodes.keys import principals
 from nodes.keys.key_management import rotate_keys
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.replication.signed_checkpoints.files import encode_record, history_path, newest_checkpoints_path
@@ -265,7 +265,7 @@ def test_checkpoint_signed_by_an_unknown_key_is_reported_and_not_trusted(history
     assert (code, report["findings"], report["checkpoints"]) == (1, [], 0)
     assert "1 checkpoint is signed with an unknown key" in report["unproven"][0]
 
-    save_allowed(history / "elsewhere", keys.public)
+    add_to_allow_list(history / "elsewhere", keys.public)
     [public] = (history / "elsewhere" / "allowed").iterdir()
     assert verify(history, "--key", public)[0] == 4, "unless its key is named"
 
@@ -345,7 +345,7 @@ def test_log_verifies_after_key_rotation_if_the_new_key_signed_a_later_checkpoin
     shutil.rmtree(history / "keys" / "allowed")
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")
     save_secret(history / "keys", keys)
-    save_allowed(history / "keys", keys.public)
+    add_to_allow_list(history / "keys", keys.public)
     own_history(history, old_checkpoint, signed(history, batches[-1]))
     code, report = verify(history)
     assert (code, report["signed_seq"], report["checkpoints"]) == (0, batches[-1].last_seq, 1)

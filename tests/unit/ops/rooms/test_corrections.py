@@ -8,7 +8,12 @@ from datetime import date, timedelta
 import pytest
 
 from es.replication.fold import Fold
-from ops.rooms.services.correction_effects import applied_effects, dry_run, pin_to_preview, with_alternative_room
+from ops.rooms.services.correction_effects import (
+    applied_effects,
+    dry_run,
+    require_previewed_outcome,
+    with_alternative_room,
+)
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder, find_concurrent_changes, room_search
 from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
@@ -159,7 +164,7 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
     scope = rng.choice((CorrectionScope(), by_date, by_hour))
     close = term(campus, scope).close(rooms, move=True)._replace(allow_unplaced=True)
     preview = tried(campus, close)
-    done(campus, pin_to_preview(close, preview))
+    done(campus, require_previewed_outcome(close, preview))
     previewed = {
         (occurrence.day, occurrence.start, effect.name, move.to or "")
         for effect in preview.effects
@@ -180,7 +185,7 @@ def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure
         preview = tried(campus, command)
         [section], alternatives = preview.effects, preview.alternatives
         assert [room.id for room in alternatives[1, "Algebra"]] == ["A-2"]
-        assert done(campus, with_alternative_room(pin_to_preview(command, preview), section, "A-2"))[1:] == [
+        assert done(campus, with_alternative_room(require_previewed_outcome(command, preview), section, "A-2"))[1:] == [
             "Algebra: over capacity in A-2"
         ]
         assert campus.days_in("Algebra", "A-2") == [october(12), october(14), october(19), october(21)]
@@ -194,10 +199,10 @@ def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
     campus = Campus(30, 70, 80)
     campus.book("Algebra", *MO_WE)
     command = campus.command(amendments=(Amendment(1, "Algebra", 62, parse_meeting_times(["TU 08:00-10:00"])),))
-    exact = pin_to_preview(command, tried(campus, command))
+    exact = require_previewed_outcome(command, tried(campus, command))
     assert campus.book("Biology", "TU 08:00-10:00", seats=65) == ("A-2",)
     assert campus.do(exact).code == NOT_FREE
-    assert done(campus, pin_to_preview(command, tried(campus, command))) == [
+    assert done(campus, require_previewed_outcome(command, tried(campus, command))) == [
         "Algebra: enrollment changed from 30 to 62",
         "Algebra: no longer meets Mon Wed 8:00–10:00, August 31 to December 16 (31 meetings), in A-1",
         "Algebra: now meets Tue 8:00–10:00, September 1 to December 15 (16 meetings), in A-3",

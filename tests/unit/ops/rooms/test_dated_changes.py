@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 
 from ops.rooms.services.booking_editor import BookingEditor, build_release_command
-from ops.rooms.services.correction_effects import applied_effects, pin_to_preview
+from ops.rooms.services.correction_effects import applied_effects, require_previewed_outcome
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
 from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
@@ -53,7 +53,7 @@ def apply(campus, command):
     """Apply a command, check that its answer equals its preview, and return the phrases that describe it."""
     preview = tried(campus, command, TODAY)
     assert preview.refusal is None
-    campus.do(pin_to_preview(command, preview) if isinstance(command, CorrectPlacements) else command)
+    campus.do(require_previewed_outcome(command, preview) if isinstance(command, CorrectPlacements) else command)
     effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
     assert effects == preview.effects
     english, spanish = (

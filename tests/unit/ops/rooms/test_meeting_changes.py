@@ -8,7 +8,7 @@ import pytest
 
 from es.replication.fold import Fold
 from ops.rooms.services.booking_editor import BookingEditor
-from ops.rooms.services.correction_effects import dry_run, pin_to_preview
+from ops.rooms.services.correction_effects import dry_run, require_previewed_outcome
 from projections.rooms.commands import CorrectPlacements, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.term_calendar import Occurrence
@@ -58,7 +58,7 @@ def apply_and_undo(campus, command):
         scratch.apply(batch)
     preview = dry_run(scratch, command, date.fromisoformat(TODAY))
     assert preview.refusal is None
-    assert isinstance(campus.do(pin_to_preview(command, preview)), TermChangeResult)
+    assert isinstance(campus.do(require_previewed_outcome(command, preview)), TermChangeResult)
     meetings = [text.replace(":00", "") for text in campus.meetings("course")]
     assert isinstance(campus.undo(), TermChangeResult)
     assert (course(campus).requirements, course(campus).placements) == (before.requirements, before.placements)

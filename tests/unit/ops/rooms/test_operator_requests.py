@@ -369,7 +369,7 @@ def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypat
 def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedProcess[str]:
     """Run `aulario term close` against an unauthenticated fake server that reports success."""
     context = sockets.context()
-    router = sockets.request_router(context, config_in_force(cluster).server("a").requests, OPEN)
+    router = sockets.bind_request_router(context, config_in_force(cluster).server("a").requests, OPEN)
 
     def answer() -> None:
         assert router.poll(60_000)

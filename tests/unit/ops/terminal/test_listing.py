@@ -8,7 +8,7 @@ import re
 import pytest
 from rich.cells import cell_len
 
-from ops.terminal.listing import print_listing
+from ops.terminal.listing import print_compact_table
 from tests.pseudo_terminal import terminal
 
 ALGEBRA = {"term": "2026-2", "course": "Algebra", "room": "A-1", "labs": None, "at": "2026-08-03 14:30:00"}
@@ -17,7 +17,7 @@ BIOLOGY = ALGEBRA | {"course": "Biology", "at": "2026-08-03 15:00:00"}
 
 def listing(rows, width=100, keep=("course", "room"), optional=()):
     with terminal(width) as lines:
-        print_listing(rows, list(rows[0]), keep=keep, optional=optional)
+        print_compact_table(rows, list(rows[0]), keep=keep, optional=optional)
     return [line for line in lines if "─" not in line]
 
 
@@ -112,7 +112,7 @@ def test_every_cell_stays_in_its_column_and_any_truncation_is_reported(seed):
 
 
 def test_pipe_gets_every_column_in_full(capsys):
-    print_listing([ALGEBRA | {"course": "c" * 300}], list(ALGEBRA), keep=(), optional=("at",))
+    print_compact_table([ALGEBRA | {"course": "c" * 300}], list(ALGEBRA), keep=(), optional=("at",))
     header, _, row = capsys.readouterr().out.strip().splitlines()
     assert header.split() == list(ALGEBRA)
     assert row.split() == ["2026-2", "c" * 300, "A-1", "-", "2026-08-03", "14:30:00"]

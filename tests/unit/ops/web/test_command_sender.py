@@ -14,7 +14,7 @@ def test_commands_that_fail_free_their_slots(tmp_path):
         sender = CommandSender(single_host_config(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
         for key in range(AT_ONCE + 1):
             with pytest.raises(OSError, match="too many open files"):
-                await sender._send_once(key, lambda: sender._start_thread(fail), lambda: None)
+                await sender._send_unless_in_flight(key, lambda: sender._start_thread(fail), lambda: None)
         sender._zmq_context.term()
 
     asyncio.run(scenario())

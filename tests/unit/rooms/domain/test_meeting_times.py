@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ops.rooms.services.submit import lacks_hours
+from ops.rooms.services.submit import were_hours_ignored
 from ops.text.refusals import translate_refusal as refusal_in_words
 from ops.text.requests import result_reason_in_words
 from ops.text.translations import get_translations
@@ -78,10 +78,10 @@ def test_invalid_hours_are_rejected(texts: list[str]) -> None:
 
 
 def test_reply_that_dropped_the_requested_hours_is_detected() -> None:
-    assert lacks_hours(Requirements(45, hours=MONDAY), Requirements(45)) and lacks_hours(
+    assert were_hours_ignored(Requirements(45, hours=MONDAY), Requirements(45)) and were_hours_ignored(
         Requirements(hours=MONDAY), None
     )
-    assert not lacks_hours(Requirements(hours=MONDAY), Requirements(hours=MONDAY)) and not lacks_hours(
+    assert not were_hours_ignored(Requirements(hours=MONDAY), Requirements(hours=MONDAY)) and not were_hours_ignored(
         Requirements(45), None
     )
 

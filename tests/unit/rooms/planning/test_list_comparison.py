@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ops.rooms.services.correction_effects import exact_amendment
+from ops.rooms.services.correction_effects import build_exact_amendment
 from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.origin import Origin
@@ -100,7 +100,7 @@ def test_section_whose_meetings_were_all_cancelled_counts_as_released(registrar)
     registrar.send("Art,A,35,Mo 8-10,")
     [section] = registrar.sections()
     cancelled = without_meetings(section.fit, registrar.report.calendar)
-    amendment = exact_amendment((1, section.transaction_id), section.fit, cancelled)
+    amendment = build_exact_amendment((1, section.transaction_id), section.fit, cancelled)
     registrar.correct("cancelled", amendments=(amendment,), exact=True)
     seq = registrar.seq
     registrar.send("Art,A,62,Mo 8-10,")

@@ -6,7 +6,7 @@ from uuid import NAMESPACE_OID, uuid5
 
 from nodes.imports.requests import RequestImport
 from nodes.rooms.wire import result_message
-from ops.rooms.import_output import print_plan
+from ops.rooms.import_output import print_room_plan
 from ops.rooms.services.import_results import ImportReport
 from ops.rooms.services.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
 from ops.text.translations import get_translations
@@ -30,7 +30,7 @@ def preview_of(driver, requests, earlier=None, **options):
 
 
 def print_plan_of(preview):
-    print_plan(
+    print_room_plan(
         ImportReport(RequestImport((), preview.imported_requests, (), ()), preview, get_translations("en")), preview
     )
 

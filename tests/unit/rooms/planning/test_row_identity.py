@@ -278,7 +278,7 @@ def test_sections_that_fit_keep_their_rooms_and_the_others_are_listed(registrar)
     rows = "Art,A,41,Mo 8-10,plain\nLaw,A,80,Mo 8-10,large\nBio,A,20,Mo 8-10,large\nGeo,A,20,Mo 9-11,computers"
     registrar.send(rows, ROOMS, **KEEPING)
     assert [list(row.rooms) for row in registrar.report.rows] == [[], ["large"], ["plain"], ["computers"]]
-    assert [(row.name, row.room_problem) for row in registrar.report.displaced_rows] == [
+    assert [(row.name, row.room_problem) for row in registrar.report.rows_losing_named_rooms] == [
         ("Art A", "plain does not suit it"),
         ("Bio A", "large is taken at these times"),
     ]

@@ -31,7 +31,7 @@ def run_programs(
 ) -> tuple[list[FinalReply], _ScriptedFaculty]:
     """Return the outcomes of the programs of one scripted faculty, and that faculty."""
     context = sockets.context()
-    router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     config = single_host_config(directory, cluster_id="c", faculties=1)
     timing = replace(config.timing, answer_ms=answer_ms, retry_ms=answer_ms // 2)
     faculty = replace(config.faculties[0], endpoint=sockets.bound_endpoint(router))
@@ -127,13 +127,13 @@ def test_a_request_lost_in_a_faculty_restart_is_resent(tmp_path: Path) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=1)
     config = replace(config, timing=replace(config.timing, answer_ms=100, retry_ms=50))
     with sockets.context() as context, ThreadPoolExecutor() as pool:
-        with sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) as router:
+        with sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN) as router:
             faculty = replace(config.faculties[0], endpoint=sockets.bound_endpoint(router))
             future = pool.submit(
                 _run, config, [RequestToSend(faculty, ProgramRequest("P", 7, 2, "t", "id"))], 1, context
             )
             assert router.poll(60_000)
-        with sockets.request_router(context, faculty.endpoint, OPEN) as router:
+        with sockets.bind_request_router(context, faculty.endpoint, OPEN) as router:
             assert router.poll(60_000)
             route, *_ = router.recv_multipart()
             router.send_multipart((route, b"", wire.encode(Res("id", "DENIED"), Encoding.MSGPACK)))

@@ -51,7 +51,7 @@ def refuse_like_an_older_faculty(peer):
 
 
 def test_faculty_answers_arrays_with_arrays(faculty):
-    connection = FacultyConnection(connect(faculty, sockets.pipelined_dealer))
+    connection = FacultyConnection(connect(faculty, sockets.connect_pipelined_dealer))
     serve_until_readable(faculty, connection.socket)
     assert (connection.receive(), connection.uses_arrays) == ([], True)
     connection.send(REQUESTS)

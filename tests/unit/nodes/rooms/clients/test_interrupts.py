@@ -52,7 +52,7 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
     send_request: Callable[[Context], None], phase: str, signal_number: signal.Signals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps: list[str] = []
-    real_open, real_close = sockets.monitored_req, zmq.Socket.close
+    real_open, real_close = sockets.connect_monitored_req, zmq.Socket.close
 
     def interrupted_open(*args: Any) -> Any:
         signal.raise_signal(signal_number)
@@ -66,7 +66,7 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
         real_close(self, *args)
         steps.append("closed")
 
-    monkeypatch.setattr(sockets, "monitored_req", interrupted_open)
+    monkeypatch.setattr(sockets, "connect_monitored_req", interrupted_open)
     monkeypatch.setattr(zmq.Socket, "close", interrupted_close)
     context = sockets.context()
     with pytest.raises(KeyboardInterrupt), defer_interrupts():

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import zmq
 
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.operator_client import NOT_REACHED, ROUND_US, NoReply, ServerReply, ask_servers
@@ -46,7 +46,7 @@ def context() -> Iterator[Context]:
 def servers(**scripts: list[Res | TermClosedReply | bytes | None]) -> Iterator[dict[str, str]]:
     """Run scripted servers and yield their endpoints by name. Each repeats its last reply; None sends no reply."""
     context = sockets.context()
-    routers = {name: sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) for name in scripts}
+    routers = {name: sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN) for name in scripts}
     endpoints = {name: sockets.bound_endpoint(router) for name, router in routers.items()}
     stop_event = threading.Event()
 
@@ -196,7 +196,7 @@ def guarded_servers(directory: Path, *admitting: str, **answers: list[Res]) -> I
         for keys in key_pairs:
             save_secret(directory / name, keys)
             if keys.public.principal != OPERATOR:
-                save_allowed(directory / name, keys.public)
+                add_to_allow_list(directory / name, keys.public)
     for name in admitting:
         allow_operator(directory, name)
     running_servers = {name: GuardedServer(directory / name, name, replies) for name, replies in answers.items()}
@@ -208,7 +208,7 @@ def guarded_servers(directory: Path, *admitting: str, **answers: list[Res]) -> I
 
 
 def allow_operator(directory: Path, server: str) -> None:
-    save_allowed(directory / server, load_secret(directory, OPERATOR).public)
+    add_to_allow_list(directory / server, load_secret(directory, OPERATOR).public)
 
 
 def ask_guarded(context: Context, directory: Path, endpoints: dict[str, str], within_us: int) -> ServerReply | NoReply:
@@ -294,7 +294,7 @@ def test_request_succeeds_if_the_key_is_allowed_while_retrying(
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_server_with_an_unexpected_key_is_reported_as_not_reached(context: Context, tmp_path: Path) -> None:
     with guarded_servers(tmp_path, "a", a=[RELEASED]) as running_servers:
-        save_allowed(tmp_path, new_keys(principals.server("a"), "2026-02-28T12:00:00Z").public)
+        add_to_allow_list(tmp_path, new_keys(principals.server("a"), "2026-02-28T12:00:00Z").public)
         reply = ask_guarded(context, tmp_path, {"a": running_servers["a"].endpoint}, SHORT_US)
         assert running_servers["a"].request_count == 0
     assert isinstance(reply, ServerReply) and isinstance(reply.answer, Res)

@@ -35,7 +35,7 @@ class Faculty:
 
     def __init__(self, answer: Answer) -> None:
         self.context = sockets.context()
-        self._router = sockets.request_router(self.context, "tcp://127.0.0.1:*", OPEN)
+        self._router = sockets.bind_request_router(self.context, "tcp://127.0.0.1:*", OPEN)
         self.endpoint = sockets.bound_endpoint(self._router)
         self._answer = answer
         self._is_stopped = False

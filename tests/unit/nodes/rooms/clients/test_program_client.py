@@ -11,7 +11,7 @@ from threading import Timer
 
 import pytest
 
-from nodes.keys.public_keys import new_keys, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.process.loop import read_clock
 from nodes.rooms import principals, wire
@@ -85,7 +85,7 @@ def test_random_requests_cover_exactly_their_ranges() -> None:
 
 
 def test_unanswered_request_returns_instructions_for_retrying(context: Context) -> None:
-    silent_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    silent_router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     timeout = AdaptiveTimeout(min_us=1, max_us=1_000_000)
     timeout.observe(200_000)
     assert timeout.us < 1_000_000
@@ -105,7 +105,7 @@ def test_unanswered_request_returns_instructions_for_retrying(context: Context) 
 
 
 def test_request_keeps_its_given_transaction_id(context: Context) -> None:
-    silent_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    silent_router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     timeout = AdaptiveTimeout(min_us=1, max_us=600_000)
     reply = ask(
         FACULTY,
@@ -133,7 +133,7 @@ def test_closed_port_is_reported_without_waiting_for_the_timeout(context: Contex
 
 
 def test_request_is_retried_at_once_after_a_disconnection_or_an_unknown_result(context: Context) -> None:
-    first_router = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    first_router = sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN)
     endpoint = sockets.bound_endpoint(first_router)
     with ThreadPoolExecutor(1) as pool:
         future = pool.submit(
@@ -141,7 +141,7 @@ def test_request_is_retried_at_once_after_a_disconnection_or_an_unknown_result(c
         )
         first_router.poll()
         first_router.close()
-        second_router = sockets.request_router(context, endpoint, OPEN)
+        second_router = sockets.bind_request_router(context, endpoint, OPEN)
         for res in (Res("mine", "UNKNOWN"), DENIED):
             second_router.poll()
             route, *_ = second_router.recv_multipart()
@@ -232,7 +232,7 @@ class Faculty(GuardedListener):
             key_pair = new_keys(owner, "2026-01-31T12:00:00Z")
             save_secret(keys, key_pair)
             if owner in allowed:
-                save_allowed(keys, key_pair.public)
+                add_to_allow_list(keys, key_pair.public)
         super().__init__(keys, FACULTY, PROGRAMS, [DENIED])
 
 
@@ -263,7 +263,7 @@ def test_request_succeeds_if_the_key_is_allowed_while_retrying(
 ) -> None:
     monkeypatch.setattr("nodes.rooms.clients.auth_monitor.REFUSALS", 10_000)
     faculty = Faculty(tmp_path, FACULTY)
-    allow_timer = Timer(0.3, save_allowed, (tmp_path, load_secret(tmp_path, PROGRAM).public))
+    allow_timer = Timer(0.3, add_to_allow_list, (tmp_path, load_secret(tmp_path, PROGRAM).public))
     allow_timer.start()
     reply = ask_with_keys(faculty.endpoint, tmp_path, context)
     allow_timer.join()

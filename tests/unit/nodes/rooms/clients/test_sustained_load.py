@@ -20,7 +20,7 @@ from ops.lab.consistency_check import poll_until
 def routers():
     """Yield the sockets of a faculty and of two servers (requests and heartbeats), on free ports."""
     context = sockets.context()
-    bound_routers = [sockets.request_router(context, "tcp://127.0.0.1:*", OPEN) for _ in range(5)]
+    bound_routers = [sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN) for _ in range(5)]
     yield bound_routers
     context.destroy(linger=0)
 

@@ -17,11 +17,11 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import PROFILES, ClusterConfig, single_host_config
 from nodes.process.loop import Loop, drain
-from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_beat
+from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, ask
 from nodes.rooms.faculty import async_pattern, broker_pattern, program_registry
-from nodes.rooms.faculty.io_shell import FacultyShell, Uplink, settings_of
+from nodes.rooms.faculty.io_shell import FacultyShell, Uplink, build_faculty_settings
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from nodes.transport import sockets
@@ -42,8 +42,8 @@ class ScriptedServer:
 
     def __init__(self, name: str, context: Context) -> None:
         self._name = self.announced_name = name
-        self._router = sockets.request_router(context, ANY_PORT, OPEN)
-        self._pub = sockets.heartbeat_pub(context, ANY_PORT, OPEN)
+        self._router = sockets.bind_request_router(context, ANY_PORT, OPEN)
+        self._pub = sockets.bind_heartbeat_publisher(context, ANY_PORT, OPEN)
         self.requests = sockets.bound_endpoint(self._router)
         self.heartbeats = sockets.bound_endpoint(self._pub)
         self.epoch = 1
@@ -58,7 +58,7 @@ class ScriptedServer:
         heartbeat = ServerHeartbeat(
             self.announced_name, "primary", self.epoch, 0, self.is_active, self.requests, ("a", "b")
         )
-        self._pub.send(encode_node_beat(heartbeat))
+        self._pub.send(encode_node_heartbeat(heartbeat))
         self._router.poll(10)
         for peer, empty, payload in drain(self._router):
             assert empty == b""
@@ -367,4 +367,4 @@ def test_a_busy_request_reply_faculty_retries_later_but_before_a_proposal_expire
 ) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=1, pattern=pattern)
     config = replace(config, timing=replace(config.timing, retry_ms=retry_ms, ack_timeout_ms=5_000))
-    assert settings_of(config, config.faculties[0]).burst_retry_us == burst_retry_ms * 1_000
+    assert build_faculty_settings(config, config.faculties[0]).burst_retry_us == burst_retry_ms * 1_000

@@ -11,7 +11,7 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import single_host_config
-from nodes.keys.public_keys import remove_allowed
+from nodes.keys.public_keys import remove_from_allow_list
 from nodes.process.loop import Loop
 from nodes.rooms import principals, wire
 from nodes.rooms.faculty.io_shell import FacultyShell
@@ -83,7 +83,7 @@ class FacultyHarness:
 
     def revoke(self) -> None:
         """Revoke the program's key, as the authenticator's periodic refresh would."""
-        remove_allowed(self.keys, PROGRAM)
+        remove_from_allow_list(self.keys, PROGRAM)
         self.security.allow_list.refresh()
         self.shell._listener.disconnect_revoked()
 

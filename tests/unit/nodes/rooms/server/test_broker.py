@@ -32,7 +32,9 @@ class Pool:
         self.context = sockets.context()
         self.loop = Loop()
         self.broker = Broker(size, directory, self.loop, self.context, on_demand=on_demand)
-        self.workers = [sockets.worker_dealer(self.context, f"ipc://{directory / 'workers'}") for _ in range(size)]
+        self.workers = [
+            sockets.connect_worker_dealer(self.context, f"ipc://{directory / 'workers'}") for _ in range(size)
+        ]
         self.done: list[str] = []
         self.fetched: list[bytes] = []
         for number, worker in enumerate(self.workers):

@@ -11,7 +11,7 @@ import zmq
 from structlog.testing import capture_logs
 
 from nodes.config.cluster import RateLimits
-from nodes.keys.public_keys import new_keys, remove_allowed, save_allowed
+from nodes.keys.public_keys import add_to_allow_list, new_keys, remove_from_allow_list
 from nodes.keys.secret_keys import save_secret
 from nodes.process.loop import Loop
 from nodes.rooms import principals
@@ -67,7 +67,7 @@ class FrontendHarness:
             workers_for_all=False,
             limits=RateLimits(),
         )
-        router = sockets.request_router(self.context, "tcp://127.0.0.1:*", self.security)
+        router = sockets.bind_request_router(self.context, "tcp://127.0.0.1:*", self.security)
         self.endpoint = sockets.bound_endpoint(router)
         self.frontend.door = Listener(
             authorization.REQUESTS, router, self.authenticator, self.loop, self.context, self.frontend.on_ready
@@ -77,7 +77,7 @@ class FrontendHarness:
     def create_keys(self, principal: principals.Principal) -> None:
         keys = new_keys(principal, f"2026-01-31T12:00:{len(list(self.keys.rglob('*'))):02d}Z")
         save_secret(self.keys, keys)
-        save_allowed(self.keys, keys.public)
+        add_to_allow_list(self.keys, keys.public)
 
     def deadline(self) -> int:
         return self.authenticator.deadline()
@@ -86,7 +86,9 @@ class FrontendHarness:
         """Leave received requests queued until `admit` is called."""
 
     def connect(self, principal: principals.Principal) -> Socket:
-        client = sockets.request_dealer(self.peers, self.endpoint, SERVER, CurveSecurity(self.keys, principal, "ab"))
+        client = sockets.connect_request_dealer(
+            self.peers, self.endpoint, SERVER, CurveSecurity(self.keys, principal, "ab")
+        )
         self.clients.append(client)
         return client
 
@@ -112,7 +114,7 @@ class FrontendHarness:
 
     def revoke(self, principal: principals.Principal) -> None:
         """Revoke a key, as the authenticator's periodic refresh would."""
-        remove_allowed(self.keys, principal)
+        remove_from_allow_list(self.keys, principal)
         self.security.allow_list.refresh()
         self.frontend.door.disconnect_revoked()
 

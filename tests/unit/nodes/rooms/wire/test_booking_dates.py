@@ -9,7 +9,7 @@ from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.field_types import HOURS
-from nodes.rooms.wire.fields import check_unknown
+from nodes.rooms.wire.fields import check_unknown_fields
 from nodes.rooms.wire.older_releases import ignored_fields, too_old_refusal
 from nodes.rooms.wire.schema import (
     InvalidMessage,
@@ -116,7 +116,7 @@ def test_reply_round_trips_and_is_within_the_limits_of_older_readers(reply, days
     assert wire.decode_any_reply(wire.encode(reply, encoding)).messages == [reply]
     assert repr(through_worker(reply)) == repr(reply)
     fields = sent_map(reply)
-    check_unknown(fields, frozenset(), DEPTH_MAX)
+    check_unknown_fields(fields, frozenset(), DEPTH_MAX)
     HOURS.read(fields.get("horario", []))
     assert fields_of(reply) == fields_of(reply._replace(days=None))
 

@@ -9,7 +9,7 @@ import pytest
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load, render_toml
 from nodes.rooms import wire
-from nodes.rooms.catalog_file import configured_machine
+from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import Principal
@@ -95,12 +95,12 @@ def test_term_dates_are_read_from_the_configuration(tmp_path):
     text = '[dates."2026-2"]\nfirst = 2026-08-31\nlast = "2026-12-18"\npauses = [[2026-09-07, 2026-09-07, "Labor Day"]]'
     path.write_text(text)
     config = load(path, {}, {})
-    assert configured_machine(config).settings.calendars["2026-2"].breaks[0].name == "Labor Day"
+    assert create_configured_machine(config).settings.calendars["2026-2"].breaks[0].name == "Labor Day"
     path.write_text(render_toml(config, tmp_path))
     assert load(path, {}, {}) == config
     path.write_text(text.replace("2026-12-18", "2026-09-01"))
     with pytest.raises(ConfigError, match="not within the term"):
-        configured_machine(load(path, {}, {}))
+        create_configured_machine(load(path, {}, {}))
 
 
 @pytest.mark.parametrize("count", [400, PLACEMENT_CHANGES_MAX])

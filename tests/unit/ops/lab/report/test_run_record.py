@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.lab.report.output_files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_files
+from ops.lab.report.output_files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_report_files
 from ops.lab.report.run_record import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_saved_replies, write_run
 from projections.rooms.history.latency import COLUMNS
 from tests.unit.ops.command import aulario
@@ -73,7 +73,7 @@ def rows(path: Path) -> list[dict[str, str]]:
 
 def test_output_files_have_the_expected_columns_and_rows(tmp_path: Path) -> None:
     figures = a_report(tmp_path)
-    write_files(tmp_path / "out", figures, model(), "en")
+    write_report_files(tmp_path / "out", figures, model(), "en")
     out = tmp_path / "out"
     assert json.loads((out / "report.json").read_text()) == json.loads(json.dumps(figures))
     assert [tuple(row) for row in rows(out / "legs.csv")] == [LEG_COLUMNS] * 4

@@ -16,7 +16,7 @@ from starlette.types import ASGIApp
 
 from nodes.keys.key_management import create_missing_keys
 from nodes.keys.principals import Principal
-from ops.chat.bootstrap import create_and_allow_keys, ensure_config, locate_chat
+from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory, locate_chat
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.web.authentication import UserSessions
@@ -65,7 +65,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
         file.write(WEB)
     config = config_in_force(directory)
     create_missing_keys(config.keys, initial_principals(config))
-    create_and_allow_keys(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
+    create_and_allow_keys(config_in_force(ensure_chat_directory(config, directory)).keys, PEOPLE)
     follower, location = LogFollower(config), locate_chat(directory)
     map_builder = RoomMapBuilder(follower, config)
     rooms = ProgramScheduleCache(follower, map_builder, ["Biología"])

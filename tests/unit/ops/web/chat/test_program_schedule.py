@@ -137,7 +137,7 @@ def test_each_change_is_announced_in_the_readers_language(
     driver.do(CloseTerm("2026-1", ANA))
     assert announcements() == {"Avisos": "Term 2026-1 is over."}
 
-    asyncio.run(announcer._warm_translations())  # as after a start
+    asyncio.run(announcer._fill_translation_cache())  # as after a start
     for earlier, in_english in (
         (
             "Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",

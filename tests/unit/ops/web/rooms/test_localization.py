@@ -10,7 +10,7 @@ import pytest
 from nodes.rooms import wire
 from nodes.rooms.faculty.effects import AnswerProgram
 from nodes.rooms.server import worker_protocol
-from nodes.rooms.wire.fields import check_unknown
+from nodes.rooms.wire.fields import check_unknown_fields
 from nodes.rooms.wire.schema import InvalidMessage, Res, decode_server_answer, fields_of
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.text.refusals import translate_refusal
@@ -206,7 +206,7 @@ def test_long_label_list_in_a_refusal_is_truncated_to_the_client_limit():
     res = reply(allocated(rooms=rooms), REFUSALS[0][0])
     assert res.reason.values == {"label": "horno", "labels": labels[:20], "more": 280}
     assert translate_refusal(res.reason, SPANISH).endswith("label-0018, label-0019, ….")
-    check_unknown(fields_of(res), frozenset(), DEPTH_MAX)
+    check_unknown_fields(fields_of(res), frozenset(), DEPTH_MAX)
 
 
 @pytest.mark.parametrize(

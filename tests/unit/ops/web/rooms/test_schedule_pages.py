@@ -10,7 +10,7 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.rooms.services.correction_effects import exact_amendment
+from ops.rooms.services.correction_effects import build_exact_amendment
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages import day as day_module
 from projections.rooms.commands import CloseTerm, PlacementChange, Release
@@ -284,7 +284,7 @@ def test_cancelled_single_booking_frees_its_room_and_stays_visible(campus, site)
     site.read_log()
     booked = site.follower.history.parameters_of(1).fit
     cancelled = without_meetings(booked, PlacementQuery(site.follower.history, TERM).calendar)
-    campus.correct(amendments=(exact_amendment((1, "talk"), booked, cancelled),), exact=True)
+    campus.correct(amendments=(build_exact_amendment((1, "talk"), booked, cancelled),), exact=True)
     assert entries(site, "/aulas?fecha=2027-03-16&desde=10:00")["A1"][0].startswith("changed: Sistemas talk")
     assert "has no room" not in site.text("/aulas?fecha=2027-03-16")
 
