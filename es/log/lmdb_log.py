@@ -73,6 +73,15 @@ _Read = TypeVar("_Read", Batch, BatchStamp)
 _Result = TypeVar("_Result")
 
 
+def has_log(directory: Path) -> bool:
+    """Return whether a directory holds a log. Raise PermissionError if access to it is denied."""
+    try:
+        (directory / DATA_FILE).stat()  # since Python 3.14, `exists` also returns False if access is denied
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    return True
+
+
 class LmdbLog(EventLog):
     """An event log in a dedicated directory on a local disk (never NFS).
 
@@ -112,7 +121,7 @@ class LmdbLog(EventLog):
         """
         path = Path(path)
         data = path / DATA_FILE
-        if not data.is_file():
+        if not has_log(path) or not data.is_file():
             raise LogMissing(f"there is no log in {path}")
         file_bytes = data.stat().st_size
         if file_bytes == 0:  # LMDB would silently initialize a new database
@@ -454,7 +463,7 @@ def find_structural_damage(path: Path) -> Sequence[str]:
 def _create_empty_log(path: Path, identity: NodeIdentity) -> None:
     import shutil  # slow to import, and readers do not need it
 
-    if (path / DATA_FILE).exists():
+    if has_log(path):
         raise LogError(f"there is a log in {path} already")
     staging_directory = path / "building"
     shutil.rmtree(staging_directory, ignore_errors=True)  # left over from an interrupted attempt

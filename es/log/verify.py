@@ -21,7 +21,7 @@ from es.errors import LogDamaged, LogError, LogInUse, LogMissing
 from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import find_link_error, head_of
 from es.log.directory_lock import DirectoryLock
-from es.log.lmdb_log import DATA_FILE, LmdbLog, find_structural_damage, log_damaged_error
+from es.log.lmdb_log import DATA_FILE, LmdbLog, find_structural_damage, has_log, log_damaged_error
 from es.process_priority import throttle_while_written, use_idle_priority
 
 PROGRESS_BATCHES = 256
@@ -193,7 +193,7 @@ def _damage_error(damage: LogDamage) -> LogDamaged:
 @contextmanager
 def _lock_out_writers(path: Path) -> Iterator[bool]:
     """Lock out writers for the duration of the block. Yield False if a writer already holds the lock."""
-    if not (path / DATA_FILE).exists():  # do not create a lock file in a directory without a log
+    if not has_log(path):  # do not create a lock file in a directory without a log
         yield True
         return
     try:

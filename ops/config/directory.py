@@ -102,9 +102,12 @@ def load_next_start_config(directory: Path) -> ClusterConfig:
 
 def _path_exists(path: Path) -> bool:
     try:
-        return path.exists()
+        path.stat()  # since Python 3.14, `exists` also returns False if access is denied
+    except (FileNotFoundError, NotADirectoryError):
+        return False
     except OSError as error:
         raise ConfigError("", f"{path}: {error.strerror or error}") from None
+    return True
 
 
 def prepare_cluster(

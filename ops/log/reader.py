@@ -16,7 +16,7 @@ import click
 
 from es.codec import Batch
 from es.errors import LogDamaged, LogMissing
-from es.log.lmdb_log import DATA_FILE, LmdbLog
+from es.log.lmdb_log import DATA_FILE, LmdbLog, has_log
 from es.log.snapshot import Projection, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
@@ -49,7 +49,7 @@ class LogDirectory(click.Path):
             raise
         if is_backup(path):
             path /= LOG
-        if not (path / DATA_FILE).exists():
+        if not has_log(path):
             _raise_if_log_lost(path)
             servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
             self.fail(
@@ -164,7 +164,7 @@ def committed_batches(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = 
 
 def local_log_directories(config: ClusterConfig) -> list[Path]:
     """Return the data directories of the server logs on this machine. Raise CommandExit if there are none."""
-    return _require_logs([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
+    return _require_logs([server.data for server in config.servers if has_log(server.data)])
 
 
 def exclude_unused_log_copies(config: ClusterConfig, local_logs: Sequence[Path]) -> list[Path]:

@@ -17,7 +17,7 @@ from typing import Any, Final, Generic, TypeVar
 import click
 
 from es.errors import LogDamaged
-from es.log.lmdb_log import DATA_FILE
+from es.log.lmdb_log import has_log
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import defer_interrupts
 from ops.log.child_process import ForkedChild, Send, SpawnedChild
@@ -132,4 +132,4 @@ def _send_items(parent: int, read: Callable[[], Iterator[Any]], send: Send) -> N
 
 
 def _describe_log_path(path: Path) -> str:
-    return f"the log in {path}" if (path / DATA_FILE).exists() else f"a log of the cluster in {path}"
+    return f"the log in {path}" if has_log(path) else f"a log of the cluster in {path}"

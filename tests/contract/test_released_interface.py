@@ -7,6 +7,7 @@ file and changes none.
 from __future__ import annotations
 
 from dis import get_instructions
+from enum import EnumType
 from inspect import Parameter, get_annotations, isfunction, signature
 from pathlib import Path
 from pkgutil import resolve_name
@@ -53,6 +54,8 @@ def _has_instance_attribute(cls: type, name: str) -> bool:
 def _accepts_released_arguments(line: str) -> bool:
     """Return whether the callable accepts its required arguments by name, and all arguments in order."""
     path, _, arguments = line.removesuffix(")").partition("(")
+    if isinstance(resolve_name(path), EnumType):  # this signature is Python's own, and differs between its versions
+        return True
     released = signature(eval(f"lambda {arguments}: ...")).parameters.values()
     by_name = {parameter.name: parameter.name for parameter in released if parameter.kind is Parameter.KEYWORD_ONLY}
     positional = [

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from es.errors import LogError
-from es.log.lmdb_log import DATA_FILE
+from es.log.lmdb_log import has_log
 from nodes.config.cluster import ROOMS, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import is_principal_revoked
@@ -26,7 +26,7 @@ from projections.rooms.history.store import RequestHistory
 
 def open_grant_log(config: ClusterConfig) -> GrantLog:
     """Read the directory from the longest log on this machine, if there is one. Raises LogError or CommandExit."""
-    logs = [server.data for server in config.servers if (server.data / DATA_FILE).exists()]
+    logs = [server.data for server in config.servers if has_log(server.data)]
 
     def read_directory() -> Directory:
         source = choose_longest_log(config, logs)

@@ -19,7 +19,7 @@ import msgspec
 
 from es.codec import Batch, decode_batch
 from es.errors import EsError
-from es.log.lmdb_log import DATA_FILE
+from es.log.lmdb_log import has_log
 from ops.log.reader import open_log_readonly
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.web.rooms.live.log_follower import LogFollower
@@ -134,7 +134,7 @@ class EventFeed:
         """Read the events around `position` from any log, continuing from `base`. Return whether that succeeded."""
         end_seq = min(position + LOAD_EVENTS, self._history.seq)
         expected_hash = self._history.hash_of(end_seq)
-        for data_dir in [path for path in self._data_dirs if (path / DATA_FILE).exists()]:
+        for data_dir in [path for path in self._data_dirs if has_log(path)]:
             read = partial(
                 _read_window, data_dir, base.exporter, base.end, end_seq - LOAD_EVENTS, end_seq, expected_hash
             )

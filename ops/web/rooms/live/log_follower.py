@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from es.codec import Batch, decode_batch, decode_stamp
 from es.errors import EsError
-from es.log.lmdb_log import DATA_FILE
+from es.log.lmdb_log import DATA_FILE, has_log
 from es.log.snapshot import SnapshotUnusable, restore
 from es.machine import UnknownEvent
 from es.process_priority import throttle_delay_s
@@ -188,7 +188,7 @@ class LogFollower:
     def has_caught_up(self) -> bool:
         """Return whether every readable log has been read to its end once. A stopped server's log ends too early."""
         if not self._has_caught_up:
-            names = {server.name for server in self._servers if (server.data / DATA_FILE).exists()}
+            names = {server.name for server in self._servers if has_log(server.data)}
             ends = [
                 self._end_seq_by_server.get(name)
                 for name in names - self._errors_by_server.keys() - self._diverged_seq_by_server.keys()
@@ -223,7 +223,7 @@ class LogFollower:
     def _follow_server_log(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> None:
         with wakeups:
             while not self._is_stopping.is_set():
-                if (server.data / DATA_FILE).exists():
+                if has_log(server.data):
                     error_text = self._relay_updates(server, wakeups, loop)
                     loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
                 self._is_stopping.wait(RETRY_S)

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import ops
-from es.log.lmdb_log import DATA_FILE
+from es.log.lmdb_log import has_log
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from ops.terminal.exit_codes import INTEGRITY, OK
 
@@ -81,7 +81,7 @@ class LogVerifier:
             self._task = asyncio.create_task(self._verify_all_logs())
 
     async def _verify_all_logs(self) -> None:
-        local_servers = [server for server in self._servers if (server.data / DATA_FILE).exists()]
+        local_servers = [server for server in self._servers if has_log(server.data)]
         self._results = [await _verify_log(server) for server in local_servers]
         self._last_verified_s = time.monotonic()
         self._task = None

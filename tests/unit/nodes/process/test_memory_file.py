@@ -12,7 +12,7 @@ from nodes.process.memory_file import memory_file
 @pytest.mark.parametrize("lacks_memfd", [False, True])
 def test_memory_file_can_be_reopened_through_proc(monkeypatch: pytest.MonkeyPatch, lacks_memfd: bool) -> None:
     if lacks_memfd:
-        monkeypatch.delattr(os, "memfd_create")
+        monkeypatch.delattr(os, "memfd_create", raising=False)
     with memory_file() as file:
         file.write(b"said")
         file.flush()
