@@ -288,6 +288,7 @@ def run_process(loop: Loop, participant: LoopParticipant, *closers: Callable[[],
     assert loop.stops_on_signals, "call stop_on_signals() before run_process()"
     freeze_gc()
     sys.setswitchinterval(SWITCH_S)
+    use_batch_scheduling()
     if is_ready:
         notify(READY=1)
     try:
@@ -295,6 +296,16 @@ def run_process(loop: Loop, participant: LoopParticipant, *closers: Callable[[],
     finally:
         for close in closers:
             close()
+
+
+def use_batch_scheduling() -> None:
+    """Switch this process to SCHED_BATCH, so that it does not preempt others on a busy machine.
+
+    It then finds more messages each time it runs, and processes them together. This has no effect on an idle machine.
+    """
+    with suppress(OSError, AttributeError):  # not available with musl
+        for thread in os.listdir("/proc/self/task"):
+            os.sched_setscheduler(int(thread), os.SCHED_BATCH, os.sched_param(0))
 
 
 def freeze_gc() -> None:
