@@ -128,7 +128,7 @@ class FaultyCluster(SimulatedCluster):
         self._is_healed = False
         self._read_only_until_us: dict[str, int] = {}
         super().__init__(seed, lambda: (*machines(), ReadProbeMachine()), load, timing, faults, servers)
-        self._answer_clients = self.on_answers
+        self._original_on_answers = self.on_answers
         self.on_answers = self._answer_all_but_readers
 
     # -- processes and disks
@@ -455,7 +455,7 @@ class FaultyCluster(SimulatedCluster):
     def _answer_all_but_readers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         answers: list[ClientAnswer] = [answer for answer in effect.answers if answer.waiter != READER]
         if answers:
-            self._answer_clients(node, SendAnswers(effect.batch, effect.copies, answers))
+            self._original_on_answers(node, SendAnswers(effect.batch, effect.copies, answers))
 
     # -- healing
 

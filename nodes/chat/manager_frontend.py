@@ -213,7 +213,7 @@ class ManagerFrontend(ApplicationFrontend):
     def _on_recent_numbers(self, store: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Load a message store's reply, which lists the numbers of each group's most recent messages."""
         if reply.get("code") == OK:
-            self._subscription_hub.load(store, reply["numbers"])
+            self._subscription_hub.record_stored_numbers(store, reply["numbers"])
 
     def status(self) -> Mapping[str, Any]:
         return {"screens": len(self._subscription_hub.screens), "groups": len(self._subscription_hub.topics)}

@@ -173,7 +173,7 @@ class SubscriptionHub(Generic[S]):
         """Start as the new primary, with no subscribers.
 
         To let clients reconnect, messages are delayed until HOLD_US has passed and the recent message numbers of two
-        stores have been loaded (`load`).
+        stores have been loaded (`record_stored_numbers`).
         """
         self.screens.clear()
         self.people.clear()
@@ -191,7 +191,7 @@ class SubscriptionHub(Generic[S]):
         """Return whether the numbers of the recent messages in `store` still have to be loaded after a failover."""
         return self._delay_until_us is not None and store not in self._loaded_stores
 
-    def load(self, store: Hashable, numbers: Mapping[str, Iterable[int]]) -> None:
+    def record_stored_numbers(self, store: Hashable, numbers: Mapping[str, Iterable[int]]) -> None:
         """Record a store's recent message numbers, by group."""
         if self.needs_numbers_from(store):
             self._loaded_stores.add(store)

@@ -67,6 +67,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "SubscriptionHub.follow": "apply_batches",
         "SubscriptionHub.holds": "should_delay",
         "SubscriptionHub.lacks": "needs_numbers_from",
+        "SubscriptionHub.load": "record_stored_numbers",
         "SubscriptionHub.track": "subscribe_moderator",
         "SubscriptionHub.users_here": "online_counts",
     },

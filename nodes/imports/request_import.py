@@ -11,7 +11,7 @@ from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import SourceRow
 from nodes.imports.sections import SkippedRow
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.changed_rows import names_of
+from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.imported_request import ImportedRequest
 
 
@@ -67,12 +67,14 @@ class RequestImport:
         """
         if self.read_by_room is not None:
             by_room = self.read_by_room()
-            names = {name for _, request in self.combined for name in names_of(request.program, request.fit)}
+            names = {
+                name for _, request in self.combined for name in listed_section_names(request.program, request.fit)
+            }
             combines_all = bool(names) and not self.combinable
             groups = [
                 group
                 for group in by_room.combinable
-                if combines_all or names & names_of(group.request.program, group.request.fit)
+                if combines_all or names & listed_section_names(group.request.program, group.request.fit)
             ]
             return by_room.with_combined_sections(groups).with_named_rooms()
 

@@ -44,7 +44,7 @@ from nodes.imports.table_detection import DetectedTable
 from nodes.imports.term_parts import warn_of_term_parts
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.planning.changed_rows import names_of
+from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
@@ -276,7 +276,7 @@ def _apply_cross_listings(
         request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
-        if names_of(request.program, request.fit) & already_combined:
+        if listed_section_names(request.program, request.fit) & already_combined:
             combined.append(combinable[-1])
         if rooms:
             room_choices[request.transaction_id] = rooms

@@ -67,7 +67,7 @@ def register_path(witness_data: Path) -> Path:
     return witness_data / REGISTER_FILE
 
 
-def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
+def create_data_directories(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
     """Create the missing data directories of a cluster. A second call changes nothing.
 
     A missing log is created with a new random disk id (incarnation), so that the cluster does not mistake it for the

@@ -61,8 +61,8 @@ class LatencyFileWriter:
         self._pending_max = pending_max
         self._encode_samples: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
         self._pending_blocks: deque[tuple[int, bytes]] = deque()
-        self._queued_count = 0
-        self._dequeued_count = 0
+        self._total_enqueued = 0
+        self._total_dequeued = 0
         self._file: FileIO | None = None
         self._recording_since_us = 0
         self._next_sample_number = 1
@@ -82,10 +82,10 @@ class LatencyFileWriter:
 
     def add(self, samples: Sequence[Measured | MeasuredResult]) -> None:
         """Queue one or more samples without blocking. Call this only from the process's event loop."""
-        if self._queued_count - self._dequeued_count + len(samples) > self._pending_max:
+        if self._total_enqueued - self._total_dequeued + len(samples) > self._pending_max:
             self._overflow_count += len(samples)
             return
-        self._queued_count += len(samples)
+        self._total_enqueued += len(samples)
         self._pending_blocks.append((len(samples), self._encode_samples(samples)))
         if not self._is_awake:
             self._is_awake = True
@@ -112,7 +112,7 @@ class LatencyFileWriter:
         if not pending_blocks:
             return
         records = sum(size for size, _ in pending_blocks)
-        self._dequeued_count += records
+        self._total_dequeued += records
         try:
             self._write(pending_blocks)
         except OSError:

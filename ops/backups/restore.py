@@ -13,7 +13,7 @@ import click
 from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig
 from nodes.config.file import load, render_toml
 from nodes.keys.key_management import create_missing_keys
-from nodes.replication.datadir import initialise, restore_register
+from nodes.replication.datadir import create_data_directories, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.command import verify_copy
 from ops.backups.web_files import print_restored_grants, read_web_backup, restore_grants
@@ -82,7 +82,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     grants = restore_grants(web, target, config, directory)
     first = config.server(config.preferred)
     restore_register(config, first)
-    initialise(config)  # creates the other servers' empty logs; they catch up from the first server
+    create_data_directories(config)  # creates the other servers' empty logs; they catch up from the first server
     # Use the whole backup even with --at: a key such as `program:1/7` must keep meaning the same program.
     program_ids = read_program_ids(target / LOG)
     for faculty in config.faculties:

@@ -133,16 +133,18 @@ def init(
 def _create_data_directories(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
     from es.log.lmdb_log import has_log
     from nodes.keys.key_management import create_missing_keys
-    from nodes.replication.datadir import initialise
+    from nodes.replication.datadir import create_data_directories
     from ops.log.subprocess_reader import call_in_child_process
 
     if machine_of_directory(directory, config) is not None:
         return  # the missing data and keys belong on other machines
     with lock_cluster_directory(directory):
         if data_only or not any(has_log(server.data) for server in config.servers):
-            initialise(config, leaves_unusable=data_only)  # under `up`, the server reports a damaged log itself
+            create_data_directories(
+                config, leaves_unusable=data_only
+            )  # under `up`, the server reports a damaged log itself
         else:
-            call_in_child_process(directory, partial(initialise, config))
+            call_in_child_process(directory, partial(create_data_directories, config))
         create_missing_keys(config.keys, initial_principals(config))
 
 

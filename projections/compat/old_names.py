@@ -6,7 +6,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "projections.chat.checker": {"MembershipChecker.broken_by": "check_batch", "Past": "MembershipChecker"},
     "projections.chat.group_membership": {"Command": "RegistryCommand", "Registry": "GroupRegistry"},
     "projections.rooms.audit.checked_booking": {"CheckedBooking.touched_by": "meetings_overlapping"},
-    "projections.rooms.audit.checked_calendar": {"CheckedCalendar.on_day": "slots_on_day"},
+    "projections.rooms.audit.checked_calendar": {
+        "CheckedCalendar.days": "slot_mask_for_days",
+        "CheckedCalendar.on_day": "slots_on_day",
+    },
     "projections.rooms.audit.checker": {
         "RoomsChecker.broken_by": "check_batch",
         "RoomsChecker.check_seen": "check_observation",
@@ -224,7 +227,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "RequestHistory.wish_of": "parameters_of",
     },
     "projections.rooms.machine": {"Rooms": "RoomsMachine"},
-    "projections.rooms.planning.changed_rows": {"ExistingRequest.superseded": "as_superseded"},
+    "projections.rooms.planning.changed_rows": {
+        "ExistingRequest.superseded": "as_superseded",
+        "names_of": "listed_section_names",
+    },
     "projections.rooms.planning.dry_run": {"as_sent": "requirements_to_send"},
     "projections.rooms.planning.ejection_chains": {"add_by_moving": "assign_by_ejection_chains"},
     "projections.rooms.planning.import_ids": {"next_id": "derive_next_id"},

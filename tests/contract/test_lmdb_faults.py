@@ -315,6 +315,11 @@ def test_opening_a_missing_log_raises_and_creates_nothing(tmp_path: Path) -> Non
     assert list(tmp_path.iterdir()) == []
 
 
+def test_an_inaccessible_log_is_not_reported_as_missing(tmp_path: Path) -> None:
+    with pytest.raises(OSError, match="File name too long"):  # unlike a permission, this also stops root
+        LmdbLog.open(tmp_path / ("x" * 300))
+
+
 def test_creating_an_existing_log_fails(path: Path) -> None:
     with pytest.raises(LogError, match="already"):
         LmdbLog.create(path, IDENTITY)

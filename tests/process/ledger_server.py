@@ -19,7 +19,7 @@ from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind
 from nodes.process import logs
 from nodes.replication import server, witness
 from nodes.replication.application import Application, ApplicationFrontend, FrontendContext
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from nodes.transport.authorization import REQUESTS, RolePermissions
 from nodes.transport.encoding import Encoding, UnreadablePayload, encode_map, parse
 from nodes.transport.listener import PeerSession
@@ -83,7 +83,7 @@ def cluster(directory: str, base_port: str) -> ClusterConfig:
 
 def make(config: ClusterConfig) -> None:
     """Create the empty logs, the witness's register and all keys."""
-    initialise(config)
+    create_data_directories(config)
     create_missing_keys(config.keys, (*node_principals(config), *LOCAL, TELLER))
 
 

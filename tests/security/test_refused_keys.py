@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from nodes.keys.secret_keys import secret_path
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal, principal
 from ops.config.directory import config_in_force, prepare_cluster
@@ -28,7 +28,7 @@ def initialised(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The directory of a cluster that has data directories and keys, and has never run."""
     directory = tmp_path_factory.mktemp("k") / "c"
     config = prepare_cluster(directory, base_port=find_free_base_port(), faculties=1, overrides={})
-    initialise(config)
+    create_data_directories(config)
     ensure_keys(config)
     return directory
 

@@ -31,7 +31,7 @@ from nodes.process import logs
 from nodes.process.loop import Loop
 from nodes.replication import server as replication_server
 from nodes.replication import witness
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import process as faculty
 from nodes.rooms.server import process as server
 from nodes.transport import sockets
@@ -105,7 +105,7 @@ def in_process_cluster(
         config = prepare_cluster(
             directory, base_port=find_free_base_port(), faculties=faculties, pattern=BOTH, overrides={}
         )
-        initialise(config)
+        create_data_directories(config)
         create_missing_keys(config.keys, initial_principals(config))
 
         # Commands find the configuration of a running cluster through this lock and file.

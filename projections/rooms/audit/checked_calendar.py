@@ -50,14 +50,14 @@ class CheckedCalendar:
         self.end = self.week_one + timedelta(weeks=WEEKS)
         """The day after the last week that a set of times can hold."""
         self.first, self.last = first, last or self.end - timedelta(1)
-        self.term_days = self.class_days = self.days(first, last)
+        self.term_days = self.class_days = self.slot_mask_for_days(first, last)
         for start, end in breaks:
-            self.class_days &= ~self.days(start, end)
+            self.class_days &= ~self.slot_mask_for_days(start, end)
 
     def __contains__(self, day: date) -> bool:
         return self.first <= day <= self.last
 
-    def days(self, first: date | None = None, last: date | None = None) -> int:
+    def slot_mask_for_days(self, first: date | None = None, last: date | None = None) -> int:
         """Return the whole days from `first` to `last`. An end that is None is open, also beyond the term."""
         start = 0 if first is None else (first - self.week_one).days
         end = 7 * WEEKS if last is None else (last - self.week_one).days + 1
@@ -75,7 +75,7 @@ class CheckedCalendar:
         """Return whether `times` is everything from some time of this day on."""
         slots = self.slots_on_day(times, day)
         earlier_slots = (slots & -slots) - 1
-        return bool(slots) and times == self.days(day) & ~(earlier_slots << self._first_slot_of(day))
+        return bool(slots) and times == self.slot_mask_for_days(day) & ~(earlier_slots << self._first_slot_of(day))
 
     def dates(self, times: int = EVERYTHING) -> Iterator[date]:
         """Yield the days of the term on which `times` has a slot."""

@@ -55,7 +55,7 @@ def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar 
             return "states a day that is not within its term"
         if listed_dates and booking.skips_breaks:
             return "lists its dates, but skips breaks"
-        expected_times = 0 if listed_dates else expected_times & calendar.days(first, last)
+        expected_times = 0 if listed_dates else expected_times & calendar.slot_mask_for_days(first, last)
         for meeting in listed_dates:
             expected_times |= calendar.meeting(*meeting)
     return None if booking.times == expected_times else "has a schedule that differs from the days that it states"
@@ -70,7 +70,7 @@ def find_changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, cale
     first_day = next(calendar.dates(scope), None)
     if first_day is None or not old.hours:
         return None
-    earlier_days = ~calendar.days(first_day)
+    earlier_days = ~calendar.slot_mask_for_days(first_day)
     old_days, new_days = (_days_in_effect(booking, calendar) & earlier_days for booking in (old, new))
     old_past_times, new_past = old.times & old_days, new.times & new_days
     if not old_past_times:
@@ -99,7 +99,7 @@ def find_lost_dates(booking: CheckedBooking, term_calendar: CheckedCalendar | No
         return "is shifted to other dates by the term's new dates" if booking.times & old.term_days else None
     lost_times = booking.times & _days_in_effect(booking, old) & ~new.term_days
     if booking.skips_breaks or not booking.hours:
-        lost_times &= new.days(
+        lost_times &= new.slot_mask_for_days(
             None if request.first else new.first, None if request.last or booking.weeks else new.last
         )
     listed_days = (date.fromisoformat(day) for day, _, _ in request.dates)

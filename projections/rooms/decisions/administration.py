@@ -83,10 +83,10 @@ def close_term(state: WriteModel, command: CloseTerm) -> Decision:
     term = state.terms.get(command.term)
     if term is not None:
         event = event_of(events.TermClosed(term.number), command.actor, "")
-        return Accepted((event,), _term_closed_result(command.term, term.closing_totals(0)))
+        return Accepted((event,), _build_close_term_result(command.term, term.closing_totals(0)))
     closure = state.closed_terms.get(command.term)
     if closure is not None:
-        return ReadResult(_term_closed_result(command.term, closure), closure.seq)
+        return ReadResult(_build_close_term_result(command.term, closure), closure.seq)
     suffix = "was ever opened; open terms" if state.terms else "was ever opened"
     reason = term_reason("no term (semester)", command.term, suffix, state.terms)
     return ReadResult(TermResult(command.term, commands.INVALID, commands.UNKNOWN_TERM, reason))
@@ -103,7 +103,7 @@ def raise_alert(state: WriteModel, command: RaiseAlert) -> Decision:
     return Accepted((event_of(events.AlertRaised(command.code, command.term), events.SYSTEM_ACTOR, ""),), None)
 
 
-def _term_closed_result(term: str, closure: ClosedTermTotals) -> TermResult:
+def _build_close_term_result(term: str, closure: ClosedTermTotals) -> TermResult:
     return TermResult(
         term=term,
         status=commands.ACCEPTED,

@@ -45,7 +45,7 @@ class RowMatch(NamedTuple):
     amendable: ExistingRequest | None = None
 
 
-def names_of(program: str, fit: Requirements | None) -> frozenset[str]:
+def listed_section_names(program: str, fit: Requirements | None) -> frozenset[str]:
     """Return the names of all sections that a request is for, such as `CHEM 3400 A`."""
     fit = fit or ANY
     return frozenset((section_name(program, fit.group), *fit.also))

@@ -158,9 +158,9 @@ class ListComparison:
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
-        self._unclear_faculties = defaultdict[str, list[int | None]](list)
+        self._faculty_ids_by_unclear_section = defaultdict[str, list[int | None]](list)
         for faculty_id, name in context.unclear:
-            self._unclear_faculties[name].append(faculty_id)
+            self._faculty_ids_by_unclear_section[name].append(faculty_id)
         if unpaired:
             self._classify_unpaired_bookings(unpaired, requests, rows)
 
@@ -499,7 +499,7 @@ class ListComparison:
             return []
         keys = []
         for name in booking.names:
-            for faculty_id in self._unclear_faculties.get(name_key(name), ()):
+            for faculty_id in self._faculty_ids_by_unclear_section.get(name_key(name), ()):
                 if faculty_id is None or booking.belongs_to(name, faculty_id):
                     keys.append((faculty_id, name_key(name)))
         return keys

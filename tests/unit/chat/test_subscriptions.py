@@ -77,8 +77,8 @@ def newly_started_hub() -> SubscriptionHub[str]:
     """Return a hub that became active at time 0 and has loaded the recent message numbers of two stores."""
     hub = hub_with_users()
     hub.start_as_primary(0)
-    hub.load(1, {"one": [3, 2, 1]})
-    hub.load(2, {"one": [4, 2, 1], "two": [5]})
+    hub.record_stored_numbers(1, {"one": [3, 2, 1]})
+    hub.record_stored_numbers(2, {"one": [4, 2, 1], "two": [5]})
     return hub
 
 
@@ -252,10 +252,10 @@ def test_message_held_by_a_new_manager_is_not_reported_as_missed() -> None:
 def test_new_manager_holds_messages_until_two_stores_have_reported() -> None:
     hub = hub_with_users()
     hub.start_as_primary(0)
-    hub.load(1, {})
+    hub.record_stored_numbers(1, {})
     hub.tick(HOLD_US)
     assert hub.should_delay(Publish("one", 1, "text"))
-    hub.load(2, {})
+    hub.record_stored_numbers(2, {})
     hub.tick(HOLD_US)
     assert not hub.should_delay(Publish("one", 1, "text"))
 

@@ -21,7 +21,7 @@ from nodes.keys.key_management import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.errors import BindFailed
 from nodes.process.loop import Loop
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from nodes.replication.server import Server
 from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.witness import WitnessProcess
@@ -136,7 +136,7 @@ KINDS = {
 def running(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[RunningProcess]:
     config = single_host_config(tmp_path, cluster_id="c", faculties=2, base_port=find_free_base_port())
     kind = KINDS[request.param]
-    initialise(config)
+    create_data_directories(config)
     ensure_keys(config)
     for faculty in config.faculties:
         Path(faculty.data).mkdir(exist_ok=True)

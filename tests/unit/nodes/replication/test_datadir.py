@@ -18,8 +18,8 @@ from nodes.replication import witness_state_file
 from nodes.replication.datadir import (
     RegisterMissing,
     RegistersDiffer,
+    create_data_directories,
     export_registers,
-    initialise,
     rebuild_witness,
     register_path,
     with_rebuild_advice,
@@ -72,7 +72,7 @@ class StoppedCluster:
 @pytest.fixture
 def cluster(tmp_path: Path) -> StoppedCluster:
     config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
-    initialise(config)
+    create_data_directories(config)
     stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
     stopped_cluster.store_register("a", stopped_cluster.new_register)
     stopped_cluster.store_register("b", stopped_cluster.old_register)
@@ -169,7 +169,7 @@ def test_witness_rebuild_ignores_a_lost_server_named_only_in_an_outdated_proposa
 
 def test_rebuild_succeeds_if_one_server_has_never_stored_a_register(tmp_path: Path) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
-    initialise(config)
+    create_data_directories(config)
     stopped_cluster = StoppedCluster(config, *(member_of(config, name) for name in "ab"))
     stopped_cluster.store_register("a", stopped_cluster.old_register)
     stopped_cluster.path.unlink()
@@ -187,7 +187,7 @@ def test_witness_rebuild_fails_without_the_data_of_the_last_possible_primary(
     cluster.lose_data("a")
     if is_reinitialized:
         with pytest.raises(RegisterMissing):
-            initialise(cluster.config)
+            create_data_directories(cluster.config)
         cluster.store_register("a", cluster.old_register)  # as it would from a beacon while no witness answers (R15)
     with pytest.raises(RegisterMissing, match=rf"only by server a .* epoch 6.*incarnation {cluster.a.incarnation}"):
         rebuild_witness(cluster.config)

@@ -14,7 +14,7 @@ from es.replication.data_node import REGISTER
 from es.replication.messages import ENGINE, Member, Register
 from nodes.config.cluster import ConfigError, single_host_config
 from nodes.config.jetstream import JetStreamConfig
-from nodes.replication.datadir import initialise, open_log, register_path
+from nodes.replication.datadir import create_data_directories, open_log, register_path
 
 
 def test_engine_log_has_no_register_file_and_opens_only_with_its_engine(tmp_path: Path) -> None:
@@ -23,7 +23,7 @@ def test_engine_log_has_no_register_file_and_opens_only_with_its_engine(tmp_path
         replace(config_without_engine, engine=JetStreamConfig(("nats://n:1",), "s")),
         config_without_engine.server("a"),
     )
-    initialise(config)
+    create_data_directories(config)
     assert not register_path(config.witness.data).exists()
     open_log(config_without_engine, server).close()
     with closing(LmdbLog.open(server.data)) as log:

@@ -9,7 +9,7 @@ import pytest
 from nodes.config.cluster import single_host_config
 from nodes.process.loop import Loop
 from nodes.replication import witness_state_file
-from nodes.replication.datadir import initialise, register_path
+from nodes.replication.datadir import create_data_directories, register_path
 from nodes.replication.witness import WitnessProcess
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
@@ -23,7 +23,7 @@ def test_restarted_witness_saves_its_register_again_before_serving(
 ) -> None:
     """After a crash between the rename and the directory flush, a power cut could still undo the last save."""
     config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
-    initialise(config)
+    create_data_directories(config)
     path = register_path(config.witness.data)
     stored_record = witness_state_file.load(path)
     saves: list[tuple[Path, bytes]] = []

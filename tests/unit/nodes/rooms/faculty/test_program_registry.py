@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from structlog.testing import capture_logs
 
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.config.directory import prepare_cluster
@@ -55,7 +55,7 @@ def test_registry_file_is_created_only_with_a_new_configuration(tmp_path: Path) 
     file = config.faculty(1).data / FILE_NAME
     file.unlink()
     prepare_cluster(tmp_path, overrides={})
-    initialise(config)
+    create_data_directories(config)
     assert not file.exists(), "the lost file may already have assigned ids"
 
 

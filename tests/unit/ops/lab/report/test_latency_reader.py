@@ -10,7 +10,7 @@ from typing import Any, cast
 import pytest
 
 from nodes.config.cluster import single_host_config
-from nodes.replication.datadir import initialise
+from nodes.replication.datadir import create_data_directories
 from ops.lab.report import workloads
 from ops.lab.report.latency_reader import longest_log_directory
 from ops.lab.report.runner import _check_latency_table_complete
@@ -19,7 +19,7 @@ from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
-    initialise(config)
+    create_data_directories(config)
     a, b = (server.data for server in config.servers)
     shutil.rmtree(a)
     assert longest_log_directory(config) == b
