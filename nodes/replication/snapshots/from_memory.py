@@ -45,7 +45,8 @@ class BatchBuffer:
         """Yield the buffered batches, and then the given ones, which may overlap them."""
         for _, data in self._batches:
             yield decode_batch(data)
-        yield from unreleased
+        for batch in unreleased:
+            yield decode_batch(batch.data)  # the hash chain covers only the bytes, not the fields in memory
 
     def _drop_oldest(self) -> None:
         _, data = self._batches.popleft()

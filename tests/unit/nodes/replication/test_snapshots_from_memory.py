@@ -124,6 +124,15 @@ def test_a_corrupted_buffer_is_not_saved(server):
     server.assert_written_from_the_log()
 
 
+def test_corrupted_fields_of_a_recent_batch_are_not_saved(server):
+    server.snapshots.on_committed(server.batches[:10])
+    server.batches[11] = server.batches[11]._replace(ts_us=123)
+    fork = server.fork_at(12)
+    fork.mark_digest_confirmed()
+    server.finish(fork, 12)
+    server.assert_snapshots_equal_a_replay_to(12)
+
+
 @pytest.mark.parametrize("cause", ["overflow", "restart", "no digest point"])
 def test_snapshots_come_from_the_log_if_no_fork_can_write_them(server, monkeypatch, cause):
     if cause == "overflow":
