@@ -76,9 +76,17 @@ _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
 def print_allocations(
-    history: RequestHistory, allocation_filter: AllocationFilter, output: str, today: date | None
+    history: RequestHistory,
+    allocation_filter: AllocationFilter,
+    output: str,
+    today: date | None,
+    *,
+    has_skipped_changes: bool = False,
 ) -> None:
-    """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
+    """Print the selected allocations. The fields about corrections appear only if any room was ever moved.
+
+    `has_skipped_changes` means that this happened in a term whose requests `history` lacks.
+    """
     allocations = list(allocation_filter.select_allocations(history, today))
     is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
     extra_fields = [
@@ -96,7 +104,8 @@ def print_allocations(
         )
         _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details)
     else:
-        fields = [name for name in FIELDS if history.moves or history.versions or name not in CORRECTION_FIELDS]
+        has_changes = has_skipped_changes or history.moves or history.versions
+        fields = [name for name in FIELDS if has_changes or name not in CORRECTION_FIELDS]
         _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output)
     if not allocations:
         print_notes_on_closed_terms(

@@ -50,6 +50,7 @@ class RebuiltState(NamedTuple):
     """A sentence that says what was verified."""
     since_seq: int | None
     uncommitted: int
+    has_skipped_changes: bool
 
 
 @click.command()
@@ -97,7 +98,7 @@ def replay(
     def replay_and_print() -> Iterator[int]:
         """Replay and print in the child process, which saves sending the whole history to its parent."""
         started_s = time.monotonic()
-        history, verified, since_seq, uncommitted = yield from _replay_and_verify(
+        history, verified, since_seq, uncommitted, has_skipped_changes = yield from _replay_and_verify(
             source, at, since, selected if quick else None
         )
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
@@ -116,7 +117,7 @@ def replay(
             echo("note: --quick is faster, because it checks only the terms that it shows", err=True)
         first_day = selected.first_day_to_show(history, at)
         if since_seq is None:
-            print_allocations(history, selected, output, first_day)
+            print_allocations(history, selected, output, first_day, has_skipped_changes=has_skipped_changes)
         else:
             start = (
                 f"after {format_log_position(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
@@ -158,9 +159,11 @@ def _replay_and_verify(
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
     if quick_filter is None:
         history, verified = yield from _replay_all_terms(source, end_seq)
+        has_skipped_changes = False
     else:
-        history, verified = yield from _replay_shown_terms(source, end_seq, since_seq, quick_filter)
-    return RebuiltState(history, verified, since_seq, uncommitted)
+        replayed, verified = yield from _replay_shown_terms(source, end_seq, since_seq, quick_filter)
+        history, has_skipped_changes = replayed.history, replayed.has_skipped_changes
+    return RebuiltState(history, verified, since_seq, uncommitted, has_skipped_changes)
 
 
 def _replay_all_terms(source: LogSource, end_seq: int) -> Generator[int, None, tuple[RequestHistory, str]]:
@@ -177,7 +180,7 @@ def _replay_all_terms(source: LogSource, end_seq: int) -> Generator[int, None, t
 
 def _replay_shown_terms(
     source: LogSource, end_seq: int, since_seq: int | None, selected: AllocationFilter
-) -> Generator[int, None, tuple[RequestHistory, str]]:
+) -> Generator[int, None, tuple[PartialReplay, str]]:
     """Find the terms concerned, and replay the log without the requests of the others."""
     with open_log_readonly(source.data_dir) as log:
         terms = outline_terms(log.find_batches_containing(TERM_EVENT_PREFIX, end_seq), end_seq)
@@ -194,7 +197,7 @@ def _replay_shown_terms(
     yield from _apply_chunks(source, end_seq, replayed.history, replayed.apply)
     names = ", ".join(printable_text(term.name) for term in checked) or "none"
     scope = f"{len(checked)} of {format_count(len(terms), 'term')} ({names})"
-    return replayed.history, f"hash chain verified; rules verified in {scope}; no state digest"
+    return replayed, f"hash chain verified; rules verified in {scope}; no state digest"
 
 
 def _apply_chunks(

@@ -70,6 +70,11 @@ class PartialReplay:
         self._log_checker = LogInvariantChecker()
         self._rooms_checker = RoomsChecker()
 
+    @property
+    def has_skipped_changes(self) -> bool:
+        """Whether a request of a skipped term was moved or amended."""
+        return self._filter.has_skipped_changes
+
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Apply the next batches, or return the first rule that they break. Raise UnknownEvent."""
         filtered = [self._filter.apply(batch) for batch in batches]

@@ -62,6 +62,8 @@ class TermFilter:
     def __init__(self, skipped: Collection[int]) -> None:
         self._skipped_terms = skipped
         self._skipped_transactions: set[tuple[int, str | bytes]] = set()
+        self.has_skipped_changes = False
+        """Whether a skipped correction moved or amended a request."""
 
     def apply(self, batch: Batch) -> Batch:
         entries = []
@@ -82,6 +84,11 @@ class TermFilter:
                     return True
                 self._skipped_transactions.discard(transaction)  # an id may be used again once its term is closed
                 return False
-            return entry.type == "Corrected" and entry.body[0] in self._skipped_terms
+            if entry.type != "Corrected" or entry.body[0] not in self._skipped_terms:
+                return False
+            correction = record_of(entry)
+            if isinstance(correction, events.Corrected) and (correction.changes or correction.amendments):
+                self.has_skipped_changes = True
+            return True
         except (LookupError, TypeError):
             return False  # the checker reports a malformed event

@@ -107,3 +107,19 @@ def test_quick_replay_does_not_claim_that_a_program_never_had_rooms(log):
     result = aulario("replay", log, "--quick", "--program", "Algebra old")
     assert result.returncode == 2
     assert "in the terms that --quick checks" in result.stderr
+
+
+@pytest.mark.parametrize("is_moved", [True, False])
+def test_quick_replay_has_the_same_csv_columns_if_only_a_skipped_term_was_corrected(tmp_path, is_moved):
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    [room] = driver.allocate("first", 1, 0, term="old").classrooms
+    changes = (Change(1, "first", room, "B09-C01"),) if is_moved else ()
+    driver.do(Correct("repair", "old", OPERATOR, "repair", ("B09-C02",), (), changes))
+    driver.do(CloseTerm("old", OPERATOR))
+    driver.allocate("second", 1, 0, term="new")
+    log = store(tmp_path / "log", driver.batches)
+    full, quick = (aulario("replay", log, "-o", "csv", *flag).stdout for flag in ((), ("--quick",)))
+    assert "second" in full
+    assert ("moved_from" in full) == is_moved
+    assert quick == full
