@@ -82,7 +82,8 @@ class CurveSecurity:
         self._secret_problem: str | None = None
         self._allow_list_watcher = allow_list or AllowListWatcher(directory)
         self._seen_allow_list_version = self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)
-        self._peer_keys: dict[Principal, bytes | None] = {}
+        self._pinned_keys: set[tuple[Principal, bytes | None]] = set()
+        """Each peer's keys that sockets may still expect. A new socket can pin a new key before the next `refresh`."""
 
     @property
     def fingerprint(self) -> str:
@@ -111,7 +112,7 @@ class CurveSecurity:
         `refresh` reports that the sockets must be reopened.
         """
         key = self._key_of(peer)
-        self._peer_keys[peer] = key
+        self._pinned_keys.add((peer, key))
         if key is None:
             logger().warning("cannot connect to a peer that has no allowed key", peer=str(peer))
             key, _ = zmq.curve_keypair()
@@ -130,10 +131,15 @@ class CurveSecurity:
             self._seen_allow_list_version[0] != previous_changes[0],
             frozenset(self._allow_list_watcher.revocations[previous_changes[1] :]),
         )
-        must_reopen = self._reload_secret(is_changed) or (
-            is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
-        )
-        return KeyChange(is_changed, revoked_keys, must_reopen)
+        is_own_key_replaced = self._reload_secret(is_changed)
+        is_peer_key_replaced = is_changed and self._update_pinned_keys()
+        return KeyChange(is_changed, revoked_keys, is_own_key_replaced or is_peer_key_replaced)
+
+    def _update_pinned_keys(self) -> bool:
+        """Record the current key of each called peer, and return whether a socket may still expect another."""
+        previous_keys = self._pinned_keys
+        self._pinned_keys = {(peer, self._key_of(peer)) for peer, _ in previous_keys}
+        return self._pinned_keys != previous_keys
 
     def _key_of(self, peer: Principal) -> bytes | None:
         newest = self.allow_list.newest(peer)
