@@ -174,7 +174,7 @@ def _ignore_closure_times(event, catalog, current):
 MUTANTS = {
     "meetings are cut": [(placements, "whole_meetings", lambda hours, times: times & Times.of(hours))],
     "explicit dates skip breaks": [
-        (f"projections.rooms.{module}", "occupied", _skip_breaks_always)
+        (f"projections.rooms.{module}", "times_within_term", _skip_breaks_always)
         for module in ("domain.term_calendar", "state.term", "decisions.scratch_occupancy", "decisions.room_users")
     ],
     "Sunday ends the week": [
