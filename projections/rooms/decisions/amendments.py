@@ -231,7 +231,11 @@ def _with_changed_series(
     if amendment.hours:
         series = series.with_hours(amendment.hours, scope.times)
     if range_fields:
+        old_days = series.days
         series = _with_date_range(series, old, target, range_fields, scope)
+        # Days that are added before the scope never had the old hours.
+        if amendment.hours and (added_past_days := series.days - old_days - scope.times):
+            series = series.with_hours(amendment.hours, added_past_days)
     return _with_series(target, _with_rule_for_breaks(series, target, scope))
 
 

@@ -112,6 +112,14 @@ def test_cancelling_the_only_meeting_releases_the_booking(campus):
     assert current_booking(campus.history, 1, "Exam") is None
 
 
+def test_event_that_is_moved_to_a_past_date_gets_its_new_day_and_time(campus):
+    campus.book("Exam", "FR 08:00-10:00", weeks=["7"])
+    editor = BookingEditor(booking(campus, "Exam"), campus.command())
+    command = editor.build_amendment(FROM_TODAY, dates=(("2026-10-06", 600, 720),))
+    [record] = effect_records(tried(campus, command, TODAY).effects)
+    assert [group.meetings for group in record.added] == [("2026-10-06 10:00-12:00",)]
+
+
 def test_moved_meeting_is_listed_as_removed_and_added(campus):
     scope = on(october(14))
     command = BookingEditor(booking(campus), campus.command()).build_amendment(scope, dates=(("2026-10-16", 600, 720),))
