@@ -139,9 +139,8 @@ class LogStream:
         batch has that position, or that message `after` does not exist. Raise ConfigError if the batch is too large.
         """
         headers = {"Nats-Expected-Last-Sequence": str(after)}
-        _check_max_payload(
-            self.nats, len(data) + HEADER_BYTES_MAX
-        )  # NATS closes the connection on an oversized message
+        # NATS closes the connection on an oversized message.
+        _check_max_payload(self.nats, len(data) + HEADER_BYTES_MAX)
         try:
             await self._jetstream.publish(f"{self.name}.log", data, ANSWER_S, headers=headers)
             return True

@@ -81,7 +81,8 @@ class CurveSecurity:
         self._secret_keys = load_secret(directory, own)
         self._secret_problem: str | None = None
         self._allow_list_watcher = allow_list or AllowListWatcher(directory)
-        self._seen_allow_list_version = self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)
+        self._seen_change_count = self._allow_list_watcher.changes
+        self._seen_revocation_count = len(self._allow_list_watcher.revocations)
         self._pinned_keys: set[tuple[Principal, bytes | None]] = set()
         """Each peer's keys that sockets may still expect. A new socket can pin a new key before the next `refresh`."""
 
@@ -122,15 +123,12 @@ class CurveSecurity:
 
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
-        self._allow_list_watcher.refresh()
-        previous_changes, self._seen_allow_list_version = (
-            self._seen_allow_list_version,
-            (self._allow_list_watcher.changes, len(self._allow_list_watcher.revocations)),
-        )
-        is_changed, revoked_keys = (
-            self._seen_allow_list_version[0] != previous_changes[0],
-            frozenset(self._allow_list_watcher.revocations[previous_changes[1] :]),
-        )
+        watcher = self._allow_list_watcher
+        watcher.refresh()
+        is_changed = watcher.changes != self._seen_change_count
+        revoked_keys = frozenset(watcher.revocations[self._seen_revocation_count :])
+        self._seen_change_count = watcher.changes
+        self._seen_revocation_count = len(watcher.revocations)
         is_own_key_replaced = self._reload_secret(is_changed)
         is_peer_key_replaced = is_changed and self._update_pinned_keys()
         return KeyChange(is_changed, revoked_keys, is_own_key_replaced or is_peer_key_replaced)

@@ -140,9 +140,8 @@ def _create_data_directories(config: ClusterConfig, directory: Path, *, data_onl
         return  # the missing data and keys belong on other machines
     with lock_cluster_directory(directory):
         if data_only or not any(has_log(server.data) for server in config.servers):
-            create_data_directories(
-                config, leaves_unusable=data_only
-            )  # under `up`, the server reports a damaged log itself
+            # Under `up`, the server reports a damaged log itself.
+            create_data_directories(config, leaves_unusable=data_only)
         else:
             call_in_child_process(directory, partial(create_data_directories, config))
         create_missing_keys(config.keys, initial_principals(config))

@@ -134,10 +134,8 @@ def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today:
         return list(map(_room_row, room_states(history, term, history.seq)))
     searched = searched_hours(hours, term_history.calendar_at(history.seq), today)
     bookings = bookings_of(history, term, today=today, with_past=today is None)
-    closures, other_terms = (
-        limited_closures(history, term, today=today),
-        _describe_use_by_other_terms(history, term, searched),
-    )
+    closures = limited_closures(history, term, today=today)
+    other_terms = _describe_use_by_other_terms(history, term, searched)
     rows = []
     for state in room_states(history, term, history.seq, hours, today, with_past=today is None):
         uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in other_terms.get(part, ()))
