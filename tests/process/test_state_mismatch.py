@@ -27,7 +27,6 @@ from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.config.directory import load_next_start_config, log_directory
 from ops.lab.scratch_directory import find_free_base_port
 from tests.observability.queries import ask
-from tests.process.divergent_server import SNAPSHOT_EVENTS
 from tests.process.running_cluster import aulario, metrics, spawn, wait_for
 
 
@@ -129,14 +128,13 @@ def test_prometheus_fires_the_state_mismatch_alert(diverged: Diverged) -> None:
 
 
 def test_a_server_with_corrupted_memory_takes_its_snapshots_from_the_log(diverged: Diverged) -> None:
-    config = diverged.running.config
-    for _ in range(SNAPSHOT_EVENTS // 2):
+    def request_and_check_for_fallback() -> bool:
+        # One round of snapshots is not enough: the first after a restart comes from the log without trying memory.
         diverged.request()
-    wait_for(
-        lambda: any("no other server has confirmed" in line["why"] for line in diverged.logged("c", FROM_THE_LOG)),
-        "server c has fallen back to the log",
-    )
-    for server in config.servers:
+        return any("no other server has confirmed" in line["why"] for line in diverged.logged("c", FROM_THE_LOG))
+
+    wait_for(request_and_check_for_fallback, "server c has fallen back to the log")
+    for server in diverged.running.config.servers:
         wait_for((server.data / DIRECTORY / "history").exists, f"server {server.name} has written its snapshots")
         verified = aulario("log", "verify", server.data, "-o", "json")
         assert (verified.returncode, json.loads(verified.stdout)["snapshots"]) == (0, [])
