@@ -12,8 +12,7 @@ from contextlib import ExitStack
 import pytest
 from playwright.sync_api import Browser, expect
 
-from ops.cluster.status_polling import fetch_status
-from tests.process.running_cluster import WITHIN_S, cluster, wait_for
+from tests.process.running_cluster import WITHIN_S, cluster
 from tests.web.client import Client
 from tests.web.in_process import NOW, in_process_cluster
 from tests.web.site import Site, Visitor, chromium
@@ -59,7 +58,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         return
     with cluster(directory, *request.module.CLUSTER, settings=settings, pages=True) as running:
         new_site = Site(running)
-        wait_for(lambda: fetch_status(new_site.url), "pages that answer")  # may outlast `up` on a busy machine
+        new_site.wait_until_ready()
         yield new_site
 
 

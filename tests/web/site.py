@@ -18,7 +18,7 @@ from playwright.sync_api import TimeoutError as TimedOut
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
-from ops.config.web_address import web_base_url
+from ops.config.web_address import local_web_interface, web_base_url
 from ops.web.command import create_sign_in_link
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 from tests.unit.ops.command import json_lines
@@ -78,6 +78,11 @@ class Site:
     def __init__(self, cluster: RunningCluster | InProcessCluster | StoppedCluster) -> None:
         self.cluster = cluster
         self.url = web_base_url(cluster.config)
+
+    def wait_until_ready(self) -> None:
+        """Wait until the web server answers and has read the log. It starts answering before it has."""
+        status_url = local_web_interface(self.cluster.config).http
+        wait_for(lambda: fetch_status(self.url) and (fetch_status(status_url) or {}).get("ready"), "a ready web server")
 
     def run(self, *arguments: object, code: int = 0) -> str:
         """Run a command and return its output, once the web server has read its events."""
@@ -247,7 +252,7 @@ def pages_of(directory: Path) -> Iterator[Site]:
     site = Site(StoppedCluster(directory, config_in_force(directory)))
     with spawn("web", "--dir", directory, stderr=directory / "web.stderr") as pages:
         try:
-            wait_for(lambda: fetch_status(site.url), "pages that answer")
+            site.wait_until_ready()
             yield site
         finally:
             pages.terminate()
