@@ -69,8 +69,8 @@ LOOK_US: Final = 250_000
 """Interval of connection and key maintenance. It is aligned, so all faculties of a process wake up together."""
 
 READS_PER_SILENCE: Final = 4
-"""How often an idle faculty polls for heartbeats within the heartbeat timeout. It notices a new primary slightly later,
-but always before it sends a request."""
+"""How often an idle faculty polls for heartbeats within the heartbeat timeout; it polls at least every LOOK_US. It
+notices a new primary slightly later, but always before it sends a request."""
 
 READ_MESSAGES_MAX: Final = 32
 """Messages read from programs per loop iteration."""
@@ -138,9 +138,8 @@ class FacultyShell:
         self.calls = Reconnector(loop, context)
         self.endpoint = faculty.endpoint
         self._next_maintenance_us = self._core_due_us = 0
-        self._idle_poll_interval_us = (
-            config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000 // READS_PER_SILENCE
-        )
+        silence_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
+        self._idle_poll_interval_us = min(silence_us // READS_PER_SILENCE, LOOK_US)
         self._next_idle_poll_us: int | None = None
         self._received_request = False
         self._is_listening = self._is_connected = False

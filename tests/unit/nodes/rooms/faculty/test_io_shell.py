@@ -7,6 +7,7 @@ import socket as tcp
 from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from threading import Thread
@@ -229,6 +230,18 @@ def test_idle_faculty_sleeps_but_sends_its_next_request_to_the_new_primary(
     harness.run_until(reply.done)
     assert result(reply).reason == "b"
     assert harness.a.received == []
+
+
+def test_idle_faculty_follows_a_new_primary_without_waiting_for_a_long_heartbeat_timeout(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    an_hour = replace(TIMING, hb_interval_ms=100, hb_liveness=36_000, grace_ms=3_600_000)
+    monkeypatch.setattr(f"{__name__}.TIMING", an_hour)
+    with closing(FacultyHarness("async", tmp_path)) as harness:
+        harness.a.is_active = True
+        harness.run_until(lambda: harness.shell.status()["follows"] == "a")
+        harness.a.is_active, harness.b.is_active, harness.b.epoch = False, True, 2
+        harness.run_until(lambda: harness.shell.status()["follows"] == "b")
 
 
 def test_heartbeat_under_another_servers_name_is_ignored(harness: FacultyHarness) -> None:
