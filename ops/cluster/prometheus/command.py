@@ -10,6 +10,7 @@ import socket
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
+from urllib.error import HTTPError
 from urllib.request import urlopen
 
 import click
@@ -67,6 +68,9 @@ def is_ready(config: ClusterConfig) -> bool:
     try:
         with urlopen(f"{prometheus_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
             targets = json.load(response)["data"]["activeTargets"]
+    except HTTPError as response:  # Prometheus is still starting
+        response.close()
+        return False
     except (OSError, ValueError):
         return False
     return bool(targets) and all(target["health"] != "unknown" for target in targets)
