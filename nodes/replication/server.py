@@ -72,6 +72,9 @@ DOORS: Final = (
     authorization.REPAIR,
 )
 
+PASSIVE_INTERVAL_MAX_US: Final = 400_000
+"""Limit on the interval between a backup's heartbeats, because it reloads keys and reconnects with each."""
+
 
 class Server:
     """Connect a replica to the network, the disk and the application. It runs in the event loop."""
@@ -122,13 +125,14 @@ class Server:
         self._frontend_guard = FrontendGuard(self.front, self.replica, self.failures)
         self.front.contain_failure = self._frontend_guard.report_or_raise
         interval_us = config.timing.hb_interval_ms * 1_000
+        half_timeout_us = config.timing.hb_liveness // 2 * interval_us
         self._heartbeat_schedule = HeartbeatSchedule(
             server_config.name,
             server_config.requests,
             self.replica,
             interval_us,
             is_central=server_config.name == config.preferred,
-            passive_us=max(config.timing.hb_liveness // 2, 1) * interval_us,
+            passive_us=max(interval_us, min(half_timeout_us, PASSIVE_INTERVAL_MAX_US)),
         )
         self._replica_due_us = now.boot_us
         self._progress_logger = ProgressLogger(self.replica, now)

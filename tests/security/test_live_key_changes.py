@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 import zmq
 
 from ops.config.directory import read_process_ids
-from tests.process.running_cluster import RunningCluster, aulario, wait_for
+from tests.process.running_cluster import RunningCluster, aulario, cluster, wait_for
 from tests.process.verdict import Journal, askers_after
 from tests.process.wire_client import Clients, ack, sol
 from tests.process.wire_keys import WireKeys
@@ -131,3 +132,15 @@ def await_results(loads: list[SteadyLoad]) -> None:
         lambda: all(len(load.results) >= count for load, count in zip(loads, counts, strict=True)),
         f"{RESULTS} more results at every faculty",
     )
+
+
+def test_backup_switches_keys_without_waiting_for_a_long_heartbeat_timeout(tmp_path: Path) -> None:
+    an_hour = {
+        "AULARIO_TIMING_PROFILE": "slow",
+        "AULARIO_TIMING_HB_LIVENESS": "36000",
+        "AULARIO_TIMING_GRACE_MS": "3600000",
+    }
+    with cluster(tmp_path / "c", "--faculties", 1, settings=an_hour) as running:
+        backup = running.passive()
+        run_keys_command(running, "rotate", f"server:{backup['name']}")
+        wait_for(lambda: running.server(backup["name"])["key"] != backup["key"], "the backup's new key")
