@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.process.running_cluster import environ, is_running, wait_for
+from tests.process.running_cluster import environ, wait_for_exit
 from tests.waiting import WITHIN_S
 
 HUNG_TEST = """
@@ -38,4 +38,4 @@ def test_hung_test_fails_and_only_its_own_processes_are_killed(tmp_path):
     assert "FAILED test_hung.py::test_hung - Failed: Timeout" in process.stdout
     assert "1 failed, 2 passed" in process.stdout
     child, grandchild = map(int, (tmp_path / "pids").read_text().split())
-    wait_for(lambda: not is_running(child) and not is_running(grandchild), "the end of the test's processes")
+    wait_for_exit(child, grandchild)

@@ -22,6 +22,7 @@ from nodes.config.cluster import BASE_PORTS, ClusterConfig
 from nodes.process.parent_death import die_with_parent
 from ops.cluster.status_polling import fetch_cluster_status, fetch_status, process_entries, why_cluster_not_ready
 from ops.config.directory import config_in_force
+from ops.lab.drills.faults import is_process_alive
 from ops.lab.scratch_directory import find_free_base_port
 from tests.fork_server import command_prefix
 from tests.unit.ops.command import REPOSITORY
@@ -234,20 +235,12 @@ class RunningCluster:
         return wait_for(lambda: fetch_status(http), f"an answer from {http}")
 
 
-def is_running(pid: int) -> bool:
-    """Return whether the process exists and is not a zombie."""
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
-
-
 def wait_for_exit(*pids: int) -> None:
     """Wait until these processes have ended. If one does not, kill it and fail the test."""
     try:
-        wait_for(lambda: not any(map(is_running, pids)), f"the end of the processes {pids}")
+        wait_for(lambda: not any(map(is_process_alive, pids)), f"the end of the processes {pids}")
     finally:
-        for pid in filter(is_running, pids):
+        for pid in filter(is_process_alive, pids):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
 

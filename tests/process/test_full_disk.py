@@ -11,8 +11,9 @@ from typing import IO
 import pytest
 
 from ops.config.directory import read_process_ids
+from ops.lab.drills.faults import is_process_alive
 from tests.crash.disks import unmount
-from tests.process.running_cluster import RunningCluster, cluster, is_running, wait_for
+from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check
 from tests.process.wire_client import LATER, Clients, ack, new_id, sol, wire_clients
 from tests.process.wire_keys import WireKeys
@@ -65,7 +66,7 @@ def test_full_disk_stops_its_server_without_losing_acknowledged_results(
         ballast = fill(disk)
         pid = read_process_ids(directory)[f"server-{name}"]
         faculty = running.ready["faculties"][0]
-        while is_running(pid):  # the preallocated log file lasts for a while
+        while is_process_alive(pid):  # the preallocated log file lasts for a while
             request = {"programa": "Arte", "salones": 380, "laboratorios": 0, "semestre": new_id()}
             res = clients.request(faculty["endpoint"], request)
             assert (res["status"], res.get("code")) not in LATER

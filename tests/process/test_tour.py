@@ -8,7 +8,8 @@ import subprocess
 from pathlib import Path
 
 from ops.config.directory import read_process_ids
-from tests.process.running_cluster import is_running, spawn, wait_for
+from ops.lab.drills.faults import is_process_alive
+from tests.process.running_cluster import spawn, wait_for
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
 
@@ -54,6 +55,6 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
             tour.terminate()
         assert tour.wait(WITHIN_S) == 0, console.read_text()
 
-    assert not any(map(is_running, pids))
+    assert not any(map(is_process_alive, pids))
     assert list(scratch.iterdir()) == []
     assert not own_cluster.exists()

@@ -84,6 +84,12 @@ class Site:
         status_url = local_web_interface(self.cluster.config).http
         wait_for(lambda: fetch_status(self.url) and (fetch_status(status_url) or {}).get("ready"), "a ready web server")
 
+    def restart_web_server(self) -> None:
+        """Start the web server after it was killed. If it exits instead of answering, fail with its error."""
+        process = self.cluster.start_process("web")
+        wait_for(lambda: process.poll() is not None or fetch_status(self.url), "a restarted web server")
+        assert process.poll() is None, self.cluster.directory.with_suffix(".web.stderr").read_text()
+
     def run(self, *arguments: object, code: int = 0) -> str:
         """Run a command and return its output, once the web server has read its events."""
         process = aulario(*arguments, "--dir", self.cluster.directory)

@@ -190,7 +190,7 @@ def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, wi
     expect(ana.locator("#chat")).to_be_visible()
     window.clear_cookies()
     site.cluster.kill(site.cluster.wait_alive(site.url)["pid"])
-    site.cluster.start_process("web")
+    site.restart_web_server()
     expect(ana.locator("#sign-in")).to_be_visible()
     rooms.get_by_label("Código").fill(site.new_link().partition("#")[2])
     rooms.keyboard.press("Enter")

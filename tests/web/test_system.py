@@ -69,7 +69,7 @@ def test_web_server_crash_affects_no_request_and_open_pages_reconnect(site: Site
         assert [future.result().returncode for future in futures] == [0] * 6
     expect(page.locator("#live")).to_have_text(re.compile("Sin actualizar"))
 
-    site.cluster.start_process("web")
+    site.restart_web_server()
     expect(page.locator("#live")).to_have_text("En vivo")
     expect(page.locator("#plan").get_by_title("Idiomas")).to_have_count(6)
     visit.complaints.clear()  # the browser logged the failed connections

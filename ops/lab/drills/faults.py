@@ -161,8 +161,13 @@ class KillProcess:
 
 
 def is_process_alive(pid: int) -> bool:
-    """Return whether a process exists and is not a zombie."""
+    """Return whether any thread of a process has yet to exit.
+
+    A process shows as a zombie once its main thread has exited, but it keeps its ports and locks until the last thread
+    has. On a busy machine that can take longer than starting its replacement.
+    """
     try:
-        return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()[0] != "Z"
+        status = Path(f"/proc/{pid}/status").read_bytes()
     except (FileNotFoundError, ProcessLookupError):
         return False
+    return b"\nState:\tZ" not in status or b"\nThreads:\t1\n" not in status
