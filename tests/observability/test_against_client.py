@@ -27,7 +27,7 @@ from nodes.transport.sockets import context
 from ops.cluster.status_polling import fetch_status
 from tests.api.browser import Browser
 from tests.api.client import running_api
-from tests.process.running_cluster import POLL_S, metrics, wait_for
+from tests.process.running_cluster import POLL_S, metrics, wait_for, wait_for_exit
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.timing
@@ -93,6 +93,7 @@ class Client:
         os.kill(primary["pid"], signal.SIGKILL)
         await_service()
         outage_s = time.monotonic() - began_s
+        wait_for_exit(primary["pid"])
         self.running.start_process("server", primary["name"])
         return outage_s
 

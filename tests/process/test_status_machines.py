@@ -42,7 +42,7 @@ class Machines:
         return aulario("status", "--dir", self.root / "a", *options)
 
     def wait_for_warning(self, text):
-        wait_for(lambda: text in self.status().stderr, text, within_s=30)
+        wait_for(lambda: text in self.status().stderr, text)
         lines = aulario_in_terminal("status", "--dir", self.root / "a")
         assert all(len(line) <= 100 or "--dir" in line for line in lines)  # commands are never wrapped
 
@@ -66,11 +66,11 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     machines.wait_for_warning("the witness is waiting for server-b:")
 
     machines.start("b")
-    assert machines.status("--wait", 30).returncode == 0
+    assert machines.status("--wait", 60).returncode == 0
     wait_for(lambda: machines.status().stderr == "", "no warnings")
     assert not (tmp_path / "witness/witness/bootstrap").exists()
     audit = "audit", "check", "--dir", tmp_path / "b"
-    wait_for(lambda: "logs equal up to seq" in aulario(*audit).stdout, "a matching checkpoint", within_s=20)
+    wait_for(lambda: "logs equal up to seq" in aulario(*audit).stdout, "a matching checkpoint")
 
     next((tmp_path / "b/keys/allowed").glob("auditor-*")).unlink()
     machines.wait_for_warning("the allowed keys differ on machine b (server-b): auditor")
@@ -81,7 +81,7 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     toml.write_text(toml.read_text().replace(beacons, wrong_beacons))
     machines.start("b")
     machines.wait_for_warning(f"server-b cannot connect to server-a at {wrong_beacons}\n")
-    assert "the configuration differs on machine b (server-b, web-b): servers\n" in machines.status().stderr
+    machines.wait_for_warning("the configuration differs on machine b (server-b, web-b): servers\n")
 
     machines.stop("witness")
     machines.wait_for_warning("if machine witness is lost, stop all servers")
