@@ -54,7 +54,6 @@ if TYPE_CHECKING:
 TURN_S = 0.1
 WEB = "web"
 METRICS = "metrics"
-PAGES_WITHIN_S = 20.0
 
 
 @click.command()
@@ -372,7 +371,7 @@ def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | Non
     options = [] if address is None else ["--listen", str(address)]
     try:
         supervisor.start_auxiliary(WEB, [WEB, "--dir", str(directory.absolute()), *options])
-        deadline_s = time.monotonic() + PAGES_WITHIN_S
+        deadline_s = time.monotonic() + READY_WITHIN_S
         while (fetch_status(url) or {}).get("pid") != supervisor.pids()[WEB]:
             if not supervisor.is_process_running(WEB):
                 return
