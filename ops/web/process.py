@@ -114,7 +114,7 @@ def serve(
     app, hub = build_asgi_app(_build_apps(directory, config, follower), people, config.web.hosts)
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)
-    app = ReadinessMiddleware(app, people, follower.why_not_ready, lambda: has_peers and config.logged.is_active)
+    app = ReadinessMiddleware(app, people, follower, lambda: has_peers and config.logged.is_active)
     if interface.socket is not None:
         app = with_proxy_scheme(app)
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
