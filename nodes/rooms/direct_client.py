@@ -111,6 +111,11 @@ class DirectClient:
         """Return the last event of a primary's log in its first heartbeat after `boot_us`, or None if there is none."""
         return next((seq for arrived_us, seq in self._heartbeat_positions.copy() if arrived_us > boot_us), None)
 
+    def last_position_after(self, boot_us: int) -> int | None:
+        """Like `first_position_after`, but from the newest heartbeat."""
+        positions = self._heartbeat_positions.copy()
+        return next((seq for arrived_us, seq in reversed(positions) if arrived_us > boot_us), None)
+
     # -- Methods that run in the client's thread
 
     def _run(self) -> None:

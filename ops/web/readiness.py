@@ -18,6 +18,7 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
+from nodes.process.loop import read_clock
 from ops.cluster.grants.model import FEED_PATH
 from ops.text.translations import get_translations
 from ops.web import sessions
@@ -56,12 +57,14 @@ class ReadinessMiddleware:
         if self._follower.why_not_ready() is not None:
             return False
         seen_seq = _seen_seq(Request(scope)) if _is_page_request(scope) else 0
+        arrived_us = read_clock().boot_us
         await self._follower.wait_for_seq(seen_seq)
-        return self._follower.history.seq >= seen_seq
+        # A cookie may be forged, or from before a restore. A 503 for it would move all users to another machine.
+        return self._follower.history.seq >= seen_seq or self._follower.primary.lacks_event(seen_seq, arrived_us)
 
     def _with_position_cookie(self, request: Request, send: Send) -> Send:
         async def send_with_cookie(message: Message) -> None:
-            if message["type"] == "http.response.start":
+            if message["type"] == "http.response.start" and self._follower.history.seq >= _seen_seq(request):
                 response, position = Response(), str(self._follower.history.seq)
                 sessions.set_cookie(request, response, _position_cookie_name(request), position, POSITION_COOKIE_S)
                 MutableHeaders(scope=message).append("Set-Cookie", response.headers["Set-Cookie"])
@@ -91,7 +94,7 @@ def _is_page_request(scope: Scope) -> bool:
 
 
 def _position_cookie_name(request: Request) -> str:
-    return f"{sessions.cookie_name(request)}-seq"
+    return f"{sessions.cookie_name(request)}.seq"  # with a hyphen, it could be a chat user's session cookie
 
 
 def _seen_seq(request: Request) -> int:

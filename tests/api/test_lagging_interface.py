@@ -54,6 +54,7 @@ def page(api):
 def sign_in(api, page, name):
     code = new_link(Browser(api, "operator:local"), name, "coordinador", 1)
     page.sign_in(f"{api.url}/entrar#{code}")
+    return code
 
 
 def book(page, program):
@@ -85,14 +86,16 @@ def test_page_of_a_new_booking_waits_for_the_interface_to_catch_up(api, other, p
 
 
 def test_interface_that_stays_behind_answers_503_until_the_cookie_expires(api, other, page, term, monkeypatch):
-    sign_in(api, page, term)
+    code = sign_in(api, page, term)
     other.wait_for_newest_event()
     with second_interface_behind():
         book(page, term)
         cookies = SimpleCookie(page.response.headers["Set-Cookie"])
         page.port = other.port
-        monkeypatch.setattr(log_follower, "READ_WITHIN_S", 0.05)
+        monkeypatch.setattr(log_follower, "READ_WITHIN_S", 1)
         assert page.get(page.url).status == 503
+        own_link = {"code": code, "to": page.url.removeprefix(api.url)}
+        assert page.post("/entrar", own_link).status == 503, "signing in does not wait, and must not lower the position"
         assert other.call("GET", "/rooms").status == 200, "other clients are served"
 
         [(name, cookie)] = cookies.items()
@@ -105,7 +108,15 @@ def test_new_session_is_not_sent_back_to_sign_in(api, other, page, term, monkeyp
     with second_interface_behind():
         sign_in(api, page, term)
         page.port = other.port
-        monkeypatch.setattr(log_follower, "READ_WITHIN_S", 0.05)
+        monkeypatch.setattr(log_follower, "READ_WITHIN_S", 1)
         assert page.get("/sesion").status == 503
     other.wait_for_newest_event()
     assert page.get("/sesion").status == 204
+
+
+def test_position_beyond_the_primarys_log_is_ignored(api, page, term, monkeypatch):
+    sign_in(api, page, term)
+    [name] = SimpleCookie(page.response.headers["Set-Cookie"])
+    page.cookies[name] = "999999"
+    monkeypatch.setattr(log_follower, "READ_WITHIN_S", 1)
+    wait_for(lambda: page.get("/sesion").status == 204, "an answer once the primary has reported its position")

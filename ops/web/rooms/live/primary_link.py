@@ -51,3 +51,8 @@ class PrimaryLink:
         if position is None:
             return "no primary can be reached"
         return None if seq >= position else "the log on this machine is behind the primary's"
+
+    def lacks_event(self, seq: int, since_us: int) -> bool:
+        """Return whether a primary has reported, after the boot time `since_us`, that its log ends before `seq`."""
+        position = None if self.client is None else self.client.last_position_after(since_us)
+        return position is not None and position < seq
