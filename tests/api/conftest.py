@@ -7,6 +7,7 @@ import pytest
 from ops.web.api import handler_context
 from ops.web.api.writing import section_import_endpoint
 from tests.api.client import NOW, Api
+from tests.api.second_interface import second_interface
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.web.in_process import in_process_cluster
 
@@ -27,6 +28,13 @@ def api(request, tmp_path_factory):
             client = Api(cluster, repeats_after_503=False)
             wait_for(lambda: client.call("GET", "/rooms").status == 200, "a web server that has read the logs")
             yield client
+
+
+@pytest.fixture(scope="module")
+def other(api, tmp_path_factory):
+    """Yield a client of a second web interface, as on another machine."""
+    with second_interface(api, tmp_path_factory.mktemp("b")) as client:
+        yield client
 
 
 @pytest.fixture

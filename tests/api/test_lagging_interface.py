@@ -12,7 +12,7 @@ from ops.web import process
 from ops.web.rooms.live import log_follower, primary_link
 from ops.web.rooms.live.log_follower import LogFollower
 from tests.api.browser import Browser
-from tests.api.second_interface import second_interface, second_interface_behind
+from tests.api.second_interface import second_interface_behind
 from tests.api.test_shared_grants import new_link
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
@@ -36,12 +36,6 @@ def several_machines():
         patch.setattr(process, "spans_machines", lambda _: True)
         patch.setattr(primary_link, "LEVEL_WITHIN_US", 1_000_000_000)  # the lagging interface stays ready
         yield
-
-
-@pytest.fixture(scope="module")
-def other(api, tmp_path_factory):
-    with second_interface(api, tmp_path_factory.mktemp("b")) as client:
-        yield client
 
 
 @pytest.fixture

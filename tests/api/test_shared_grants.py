@@ -20,7 +20,7 @@ from ops.web.authentication import UserSessions
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
-from tests.api.second_interface import second_interface, second_interface_behind
+from tests.api.second_interface import second_interface_behind
 from tests.process.running_cluster import aulario, wait_for
 
 TOKENS = "/sistema/programas"
@@ -30,12 +30,6 @@ TOKENS = "/sistema/programas"
 def open_term(api):
     """The first request opens the configured term, which gives the log its rooms."""
     api.run("request", "Algebra", 1, 0, "--faculty", 1)
-
-
-@pytest.fixture(scope="module")
-def other(api, tmp_path_factory):
-    with second_interface(api, tmp_path_factory.mktemp("b")) as client:
-        yield client
 
 
 @pytest.fixture
