@@ -62,6 +62,7 @@ MOVED: Final = {
     "nodes.faculty.shell": "nodes.rooms.faculty.io_shell",
     "nodes.faculty.transaction": "nodes.rooms.faculty.transaction",
     "nodes.histogram": "nodes.process.histogram",
+    "nodes.imports.allocations_as_requests": "nodes.imports.request_table",
     "nodes.keys.cluster_keys": "nodes.keys.key_management",
     "nodes.keys.followed_keys": "nodes.keys.allow_list_watcher",
     "nodes.keys.trust": "nodes.keys.file_permissions",

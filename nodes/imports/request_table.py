@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final
 
-from nodes.imports.allocations_as_requests import replace_room_names_with_counts
 from nodes.imports.ambiguous_columns import (
     choose_faculty_column,
     detect_course_number_columns,
@@ -19,28 +20,34 @@ from nodes.imports.columns import (
     IGNORED,
     LABELS,
     UNTIL,
+    cell_at,
     format_columns_option,
 )
 from nodes.imports.extra_columns import detect_extra_columns, mark_named_extra_columns
 from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile
 from nodes.imports.list_options import ListOptions
 from nodes.imports.meeting_rows import RowTimesParser
 from nodes.imports.request_row_selection import drop_hidden_and_join_merged, without_totals
 from nodes.imports.request_rows import (
+    CLASSROOMS,
     CRN,
     DATES,
+    LABS,
     REQUEST_COLUMNS,
     WEEKDAYS,
     WEEKS,
 )
+from nodes.imports.row_cleanup import with_cell
 from nodes.imports.schedule_columns import find_ignored_times
 from nodes.imports.sections import find_section_table
 from nodes.imports.table_detection import DetectedTable, find_table
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""
+
+_TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")
 
 
 def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[DetectedTable, bool]:
@@ -113,3 +120,38 @@ def _require_faculty_source(
         error.similar_sheets = table.similar_sheets
         raise error
     return table
+
+
+def replace_room_names_with_counts(table: DetectedTable) -> DetectedTable:
+    """Replace the room names of an allocation export by their number. Other tables are returned unchanged."""
+    indexes = {column.title: index for index, column in enumerate(table.columns)}
+    if not indexes.keys() >= set(_TITLES):
+        return table
+    notes, rows = Diagnostics(table.notes), []
+    for row in table.rows:
+        cells = [cell_at(row, indexes[title]) for title in _TITLES[1:]]
+        if "ended" in indexes and cell_at(row, indexes["ended"]):
+            cells = ["", "", ""]
+        classrooms, labs, mobile_count = counts = list(map(_count_rooms, cells))
+        if any(count == 1 and " " in cell for count, cell in zip(counts, cells, strict=True)):
+            notes.add("one_room", rows=[row])
+        row = with_cell(row, indexes["classrooms"], str(classrooms))
+        row = with_cell(row, indexes["labs"], str(labs + mobile_count))
+        if "weeks" in indexes:
+            row = with_cell(row, indexes["weeks"], re.sub(r"(?<=\d) (?=\d)", ",", cell_at(row, indexes["weeks"])))
+        rows.append(row)
+    table = replace(table, rows=rows, notes=notes.all())
+    table = table.with_field(indexes["classrooms"], CLASSROOMS).with_field(indexes["labs"], LABS)
+    has_weeks = "weeks" in indexes and any(cell_at(row, indexes["weeks"]) for row in rows)
+    return table.with_field(indexes["weeks"], WEEKS) if has_weeks else table
+
+
+def _count_rooms(cell: str) -> int:
+    """Count the names in a cell, which are separated by semicolons if any has a space, and otherwise by spaces.
+
+    Without semicolons, words count as separate rooms if they are numbered alike: `A101 B7`, but not `Lab 1`.
+    """
+    if ";" in cell:
+        return cell.count(";") + 1
+    shapes = {re.sub(r"[^\W\d]+", "a", re.sub(r"\d+", "9", word)).rstrip("a") for word in cell.split()}
+    return len(cell.split()) if len(shapes) == 1 and "9" in min(shapes) else int(bool(cell))

@@ -5,7 +5,9 @@ Everything that these pages need is under the same path, so that a proxy opens o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import asyncio
+import time
+from collections.abc import Callable, Hashable, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +18,6 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal import time_zone
 from ops.web import server
-from ops.web.page_cache import ThrottledPageCache
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.dated_week import render_week_page
 from ops.web.rooms.pages.day import render_day_page
@@ -37,6 +38,9 @@ _FILES: Final = {
 }
 
 _View = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Response]
+
+PAGES_MAX: Final = 128
+WAITING_MAX: Final = 256
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
@@ -72,3 +76,39 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
 def _error_page(request: Request, error: HTTPException) -> Response:
     return server.render_error_page(request, error, "rooms/public_error.html", audience=VISITORS)
+
+
+class ThrottledPageCache:
+    """Reuse pages until their data changes, and render new ones in at most half of the event loop's time."""
+
+    def __init__(self) -> None:
+        self._cached_pages: dict[tuple[Hashable, Hashable], Response] = {}
+        self._render_lock = asyncio.Lock()
+        self._waiting_count = 0
+        self._next_render_s = 0.0
+
+    async def get(self, version: Hashable, key: Hashable, render: Callable[[], Response]) -> Response:
+        """Return the page `key` for this version of the data. Raises a 503 if too many requests are waiting."""
+        if (page := self._cached_pages.get((version, key))) is not None:
+            return page
+        if self._waiting_count >= WAITING_MAX:
+            raise HTTPException(503)
+        self._waiting_count += 1
+        try:
+            async with self._render_lock:
+                if (version, key) not in self._cached_pages:  # an earlier request in the queue may have rendered it
+                    self._cached_pages[version, key] = await self._render_throttled(render)
+                if len(self._cached_pages) > PAGES_MAX:
+                    del self._cached_pages[next(iter(self._cached_pages))]
+                return self._cached_pages[version, key]
+        finally:
+            self._waiting_count -= 1
+
+    async def _render_throttled(self, render: Callable[[], Response]) -> Response:
+        await asyncio.sleep(max(self._next_render_s - time.monotonic(), 0))
+        start_s = time.monotonic()
+        try:
+            return render()
+        finally:
+            end_s = time.monotonic()
+            self._next_render_s = end_s + (end_s - start_s)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
+from itertools import groupby
 from typing import Any, Final, NamedTuple
 from uuid import uuid4
 
@@ -13,9 +14,12 @@ from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
+from ops.text.actors import actor_in_words
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
+from ops.text.effects import effect_sentences
 from ops.text.meeting_times import hours_in_words, prevent_line_breaks
-from ops.text.requests import named_rooms, release_reason_in_words, result_reason_in_words
+from ops.text.reasons import translated_reason
+from ops.text.requests import describe_lifecycle_steps, named_rooms, release_reason_in_words, result_reason_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import blocked_room_rows
 from ops.text.translations import Translations
@@ -29,7 +33,6 @@ from ops.web.rooms.views.booking_advice import (
     first_day_for_remedies,
     prefilled_form_url,
 )
-from ops.web.rooms.views.booking_history import booking_history_entries
 from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with_query
 from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
 from ops.web.rooms.views.selected_meeting import (
@@ -40,15 +43,26 @@ from ops.web.rooms.views.selected_meeting import (
 )
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
+from projections.rooms.domain.effects import effect_between
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
+from projections.rooms.queries.effects import booking_of
 from projections.rooms.queries.explanations import build_explanation
-from projections.rooms.queries.request_schedules import Schedule, past_placements_of, schedule_of
+from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
 
 LINKED_ROOMS_MAX: Final = 2
 """More rooms than this, for all meetings, are summarized by building."""
+
+
+class HistoryEntry(NamedTuple):
+    """What one event did to a booking. `notes` say who caused it and why, unless the sentences do."""
+
+    seq: int
+    ts_us: int
+    sentences: Sequence[str]
+    notes: Sequence[str] = ()
 
 
 class SequenceArrow(NamedTuple):
@@ -227,3 +241,24 @@ def _sequence_diagram_arrows(lifecycle: RequestLifecycle, translate: Translation
         yield SequenceArrow(2, 3, texts[answer], "ACK")
     yield SequenceArrow(3, 2, texts[f"result_{answer}"], "RES", ms)
     yield SequenceArrow(2, 1, texts[f"result_{answer}"])
+
+
+def booking_history_entries(
+    history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations
+) -> list[HistoryEntry]:
+    """Return what happened to a request, newest first."""
+    number, entries = lifecycle.number, {}
+    for seq, group in groupby(
+        describe_lifecycle_steps(history, lifecycle, translate, for_registrar=True), key=lambda step: step.seq
+    ):
+        entries[seq] = HistoryEntry(seq, history.ts_us(seq), [step.sentence for step in group])
+    if lifecycle.requirements.origin:
+        entries[number] = entries[number]._replace(notes=[translate("request.imported")])
+    # A correction is described by its effect, in the same words as in its preview.
+    for revision in revisions_of(history, number):
+        seq, note = revision.seq, history.event_summary(revision.seq)
+        assert note is not None, "a correction is stored as a note"
+        effect = effect_between(booking_of(history, number, seq - 1), booking_of(history, number, seq))
+        notes = actor_in_words(history, seq, note.actor, translate), translated_reason(revision.reason, translate)
+        entries[seq] = HistoryEntry(seq, revision.ts_us, effect_sentences(effect, translate), notes)
+    return sorted(entries.values(), reverse=True)

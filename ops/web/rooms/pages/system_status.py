@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby
-from typing import Any, NamedTuple
+from itertools import accumulate, groupby
+from typing import Any, Final, NamedTuple
 
 from markupsafe import Markup
 from starlette.requests import Request
@@ -16,9 +17,9 @@ from ops.text.translations import Translations, format_date_and_time
 from ops.web.rooms.actions.commands import operator_principal
 from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.system import last_failovers, latency_cells
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
+from projections.rooms.history.store import RequestHistory
 
 
 class ProcessRow(NamedTuple):
@@ -35,6 +36,10 @@ class ProcessRow(NamedTuple):
     lag: int | None
     seen_us: int | None
     has_log: bool = False
+
+
+PERCENTILES: Final = {"median": 50, "p95": 95, "p99": 99, "slowest": 100}
+FAILOVERS_SHOWN: Final = 10
 
 
 def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[BaseRoute]:
@@ -152,3 +157,56 @@ def _faculty_rows(
                 None,
                 seen_us.get(process_label(faculty)),
             )
+
+
+class FailoverRow(NamedTuple):
+    """A failover, with its formatted durations. `seq` is the event that records it."""
+
+    seq: int
+    ts_us: int
+    primary: str
+    total: str
+    detect: str
+    promote: str
+
+
+def latency_cells(latencies_us: Mapping[int, int], translate: Translations) -> dict[str, str]:
+    """Format the number of requests and their nearest-rank percentiles, given the number of requests by latency."""
+    if not latencies_us:
+        return {}
+    ascending_us = sorted(latencies_us)
+    ranks = list(accumulate(latencies_us[latency_us] for latency_us in ascending_us))
+    requests = ranks[-1]
+    cells = {"requests": translate.format_number(requests)}
+    for name, percent in PERCENTILES.items():
+        latency_us = ascending_us[bisect_left(ranks, requests * percent / 100)]
+        cells[name] = _format_milliseconds(latency_us / 1_000, translate)
+    return cells
+
+
+def last_failovers(history: RequestHistory, translate: Translations) -> list[FailoverRow]:
+    """Return the last failovers in the log, newest first. Switchovers and restarts are not failovers."""
+    rows: list[FailoverRow] = []
+    for seq, _ in reversed(history.epochs):
+        event = history.event_summary(seq)
+        fields = {} if event is None else dict(event.body)
+        if fields.get("cause") != "failover":
+            continue
+        detect_ms, promote_ms = fields["silence_ms"], fields["promote_ms"]
+        row = FailoverRow(
+            seq=seq,
+            ts_us=history.ts_us(seq),
+            primary=fields["primary"],
+            total=_format_milliseconds(detect_ms + promote_ms, translate),
+            detect=_format_milliseconds(detect_ms, translate),
+            promote=_format_milliseconds(promote_ms, translate),
+        )
+        rows.append(row)
+        if len(rows) == FAILOVERS_SHOWN:
+            break
+    return rows
+
+
+def _format_milliseconds(milliseconds: float, translate: Translations) -> str:
+    number = round(milliseconds) if milliseconds % 1 == 0 else milliseconds
+    return f"{translate.format_number(number)}\N{NO-BREAK SPACE}ms"
