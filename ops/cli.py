@@ -27,43 +27,51 @@ VERBS = {
     "accept-machine": _LazyCommand(
         "ops.backups.replace_machine:accept_machine", "Allow a replacement machine's keys and revoke the old ones."
     ),
-    "allocations": _LazyCommand("ops.rooms.allocations:allocations", "Show the rooms allocated to each program."),
+    "allocations": _LazyCommand(
+        "ops.rooms.listings.allocations:allocations", "Show the rooms allocated to each program."
+    ),
     "audit": _LazyCommand("ops.log.audit:audit", "Check the logs for rule violations."),
     "backup": _LazyCommand("ops.backups.command:backup", "Make a verified backup of a running or stopped cluster."),
     "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
-    "undo-import": _LazyCommand("ops.rooms.undo_import:undo_import", "Take back what an import changed."),
-    "dismiss": _LazyCommand("ops.rooms.dismiss:dismiss", "Remove a denied request from the pending decisions."),
+    "undo-import": _LazyCommand("ops.rooms.imports.undo_import:undo_import", "Take back what an import changed."),
+    "dismiss": _LazyCommand(
+        "ops.rooms.bookings.dismiss:dismiss", "Remove a denied request from the pending decisions."
+    ),
     "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
     "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
-    "explain": _LazyCommand("ops.rooms.explain:explain", "Explain the result of a request."),
+    "explain": _LazyCommand("ops.rooms.bookings.explain:explain", "Explain the result of a request."),
     "faculty": _LazyCommand("ops.cluster.process_commands:faculty", "Run one faculty."),
     "init": _LazyCommand("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
     "join": _LazyCommand("ops.cluster.machines.join:join", "Set up this machine from its bundle."),
     "keys": _LazyCommand("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
     "log": _LazyCommand("ops.log.command:log", "Read a node's event log."),
     "metrics": _LazyCommand("ops.cluster.prometheus.gateway_command:metrics", "Serve a cluster's metrics on one port."),
-    "program": _LazyCommand("ops.rooms.program_list:program", "Show each program's requests and rooms."),
+    "program": _LazyCommand("ops.rooms.listings.program_list:program", "Show each program's requests and rooms."),
     "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
-    "release": _LazyCommand("ops.rooms.release:release", "Release the rooms of a confirmed transaction."),
+    "release": _LazyCommand("ops.rooms.bookings.release:release", "Release the rooms of a confirmed transaction."),
     "replace-machine": _LazyCommand(
         "ops.backups.replace_machine:replace_machine", "Write a bundle for a machine that replaces a lost server."
     ),
     "replace-witness": _LazyCommand(
         "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),
-    "replay": _LazyCommand("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
+    "replay": _LazyCommand(
+        "ops.rooms.listings.replay:replay", "Replay and verify the log; show allocations at any point."
+    ),
     "report": _LazyCommand("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
-    "request": _LazyCommand("ops.rooms.request:request", "Request rooms for a program, or from a file."),
+    "request": _LazyCommand("ops.rooms.bookings.request:request", "Request rooms for a program, or from a file."),
     "restore": _LazyCommand("ops.backups.restore:restore", "Create a new cluster from a backup."),
-    "room": _LazyCommand("ops.rooms.room_command_group:room", "List, move and close rooms; validate room files."),
+    "room": _LazyCommand(
+        "ops.rooms.catalog.room_command_group:room", "List, move and close rooms; validate room files."
+    ),
     "server": _LazyCommand("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
     "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
     "status": _LazyCommand("ops.cluster.status:status", "Show the status of every process of a cluster."),
     "switchover": _LazyCommand("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
-    "term": _LazyCommand("ops.rooms.term_command_group:term", "List, open, choose and close terms."),
-    "today": _LazyCommand("ops.rooms.today:today", "Show what needs a decision, or the free rooms by hour."),
+    "term": _LazyCommand("ops.rooms.terms.term_command_group:term", "List, open, choose and close terms."),
+    "today": _LazyCommand("ops.rooms.listings.today:today", "Show what needs a decision, or the free rooms by hour."),
     "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
     "up": _LazyCommand("ops.launch.up:up", "Run a cluster, or this machine's part of one."),
     "upgrade": _LazyCommand("ops.launch.upgrade:upgrade", "Finish an upgrade from an older release."),

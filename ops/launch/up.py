@@ -39,8 +39,8 @@ from ops.config.web_address import web_base_url
 from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
 from ops.rooms.options.import_files import load_faculty_names, room_list_options
-from ops.rooms.services.logged_settings import fetch_logged_settings, ignored_term_warning
-from ops.rooms.services.server_requests import OPERATOR, send_directory_change
+from ops.services.logged_settings import fetch_logged_settings, ignored_term_warning
+from ops.services.server_requests import OPERATOR, send_directory_change
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
@@ -235,7 +235,7 @@ def _prepare_cluster_with_rooms(
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
         return prepare_cluster(directory, faculties=faculties, **options)
-    from ops.rooms.initial_rooms import read_initial_rooms, require_same_rooms  # reading files is slow to import
+    from ops.rooms.terms.initial_rooms import read_initial_rooms, require_same_rooms  # reading files is slow to import
 
     room_import = read_initial_rooms(file, read_options, load_faculty_names(directory, number=faculties), quiet=quiet)
     config = prepare_cluster(directory, faculties=faculties, rooms=format_catalog_csv(room_import.rooms), **options)

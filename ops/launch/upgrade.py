@@ -23,8 +23,8 @@ from ops.cluster.status_polling import fetch_status, urls_by_process_name
 from ops.config.local_servers import has_local_address
 from ops.config.web_address import local_web_interface
 from ops.rooms.operator_requests import as_option
-from ops.rooms.services.logged_settings import fetch_logged_settings
-from ops.rooms.services.server_requests import send_directory_change
+from ops.services.logged_settings import fetch_logged_settings
+from ops.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, cluster_options
 from ops.terminal.wrapping import echo

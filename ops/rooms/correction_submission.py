@@ -21,12 +21,12 @@ from ops.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
-from ops.rooms.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
-from ops.rooms.services.corrections import find_concurrent_changes
-from ops.rooms.services.effect_records import effects_to_json
-from ops.rooms.services.server_requests import command_to_request
-from ops.rooms.services.shared_closures import moves_needed_in_other_terms
-from ops.rooms.services.term_dates import find_term_calendar
+from ops.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
+from ops.services.corrections import find_concurrent_changes
+from ops.services.effect_records import effects_to_json
+from ops.services.server_requests import command_to_request
+from ops.services.shared_closures import moves_needed_in_other_terms
+from ops.services.term_dates import find_term_calendar
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, print_json, printable_text

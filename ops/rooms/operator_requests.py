@@ -34,8 +34,8 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.sockets import context
 from ops.cluster.keys import parse_principal
-from ops.rooms.services.server_requests import OPERATOR as OPERATOR
-from ops.rooms.services.server_requests import ask_primary, exit_status_of, ignored_start_date_warning
+from ops.services.server_requests import OPERATOR as OPERATOR
+from ops.services.server_requests import ask_primary, exit_status_of, ignored_start_date_warning
 from ops.terminal.exit_codes import INTERRUPTED, OK
 from ops.terminal.options import require_valid_name, unreachable_cluster_advice
 from ops.terminal.output import JSON, format_count, format_receipt, print_json, printable_text

@@ -158,7 +158,13 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
       aulario web calendar new --program "Cálculo I" --dir cluster
     """
     from ops.log.most_recent_log import query_longest_log
-    from ops.rooms.services.calendar_sections import BUILDING, PROGRAM, ROOM, find_feed_subject, terms_shown_in_feeds
+    from ops.services.calendars.calendar_sections import (
+        BUILDING,
+        PROGRAM,
+        ROOM,
+        find_feed_subject,
+        terms_shown_in_feeds,
+    )
     from projections.rooms.history.store import RequestHistory
 
     subjects = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]

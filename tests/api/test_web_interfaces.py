@@ -14,7 +14,7 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.log.reader import committed_batches, open_log_readonly
-from ops.rooms.services.bulk_submit import BulkSubmission
+from ops.services.imports.bulk_submit import BulkSubmission
 from ops.web import process
 from ops.web.rooms.live import primary_link
 from projections.rooms.history.store import RequestHistory

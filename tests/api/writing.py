@@ -9,7 +9,7 @@ import pytest
 from nodes.rooms.wire.schema import CloseRequest, DatesRequest, OpenRequest
 from nodes.transport.sockets import context
 from ops.rooms.operator_requests import OPERATOR
-from ops.rooms.services.server_requests import ask_primary
+from ops.services.server_requests import ask_primary
 from projections.rooms.domain.catalog import CLASSROOM, Room
 
 ROOMS = (Room("A-1", CLASSROOM, "A", 30), Room("A-2", CLASSROOM, "A", 40), Room("A-3", CLASSROOM, "A", 60, ("pc",)))

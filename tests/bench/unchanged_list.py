@@ -28,8 +28,8 @@ from nodes.rooms.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from ops.log.reader import replay_committed_events
-from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import
-from ops.rooms.services.import_results import ImportReport
+from ops.services.imports.import_preview import YOUNG_OBJECTS_MAX, preview_import
+from ops.services.imports.import_results import ImportReport
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from ops.text.translations import get_translations
 from projections.rooms.commands import Reserve

@@ -15,7 +15,7 @@ from nodes.transport.sockets import Context, context
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.scratch_directory import scratch_directory
 from ops.log.update_stream import POLL_S
-from ops.rooms.services.submit import ask_faculty
+from ops.services.submit import ask_faculty
 from projections.rooms.commands import ACCEPTED
 from tests.api.client import Api, running_api
 from tests.process.running_cluster import wait_for

@@ -27,7 +27,7 @@ from es.log.snapshot import Projection, catch_up
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
-from ops.rooms.services.booking_editor import BookingEditor
+from ops.services.booking_editor import BookingEditor
 from projections.rooms.commands import (
     Amendment,
     Answer,

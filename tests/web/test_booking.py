@@ -11,7 +11,7 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
-from ops.rooms.services.submit import ask_faculty
+from ops.services.submit import ask_faculty
 from projections.rooms.domain.requirements import Requirements
 from tests.web.client import Client
 from tests.web.site import Site

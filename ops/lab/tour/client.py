@@ -12,8 +12,8 @@ from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequ
 from nodes.transport.curve import security_of
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.tour.term import InventedTerm, Section
-from ops.rooms.services.server_requests import ask_primary
-from ops.rooms.services.submit import ask_faculty
+from ops.services.server_requests import ask_primary
+from ops.services.submit import ask_faculty
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, DENIED, Reserve
 

@@ -11,7 +11,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
-from ops.rooms.services.server_requests import build_hold_request
+from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.requirements import Requirements
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, TypeVar
 import click
 
 from ops.rooms.options.meeting_times import parse_hours_option
-from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope
+from ops.services.correction_scope import WHOLE_TERM, CorrectionScope
 from ops.terminal.options import DATE, pasteable_option
 
 F = TypeVar("F", bound=Callable[..., None])

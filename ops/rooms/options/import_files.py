@@ -20,7 +20,7 @@ from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
 from ops.config.directory import FACULTIES, is_cluster_directory
 from ops.config.sample_faculties import sample_faculty_names
-from ops.rooms.services.logged_settings import current_configuration
+from ops.services.logged_settings import current_configuration
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, columns_option, sheet_option
 from ops.terminal.output import format_count, print_table, printable_text

@@ -15,7 +15,7 @@ from nodes.rooms.clients.program_client import random_request
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.options.booking_times import parse_dates_option
 from ops.rooms.options.meeting_times import parse_hours_option, parse_weeks_option
-from ops.rooms.services.new_requests import apply_date_range, validate_details
+from ops.services.new_requests import apply_date_range, validate_details
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, require_valid_name
 from ops.terminal.output import printable_text

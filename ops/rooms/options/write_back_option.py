@@ -87,8 +87,8 @@ def print_file_with_rooms(
     from nodes.imports.files.diagnostics import InvalidImportFile
     from nodes.imports.files.tables import read_content
     from ops.rooms.options.import_files import import_error, print_warnings
-    from ops.rooms.services.row_matching import TermRequests
-    from ops.rooms.services.write_back import ReadOptions, copy_file_with_rooms
+    from ops.services.imports.row_matching import TermRequests
+    from ops.services.imports.write_back import ReadOptions, copy_file_with_rooms
 
     assert into.path is not None
     term, config = allocation_filter.term or default_term(cluster, history), find_config_for_log(cluster, history)

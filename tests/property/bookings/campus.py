@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from es.machine import Accepted
 from es.replication.fold import Fold
-from ops.rooms.services.correction_scope import CorrectionScope
+from ops.services.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from es.log.snapshot import state_digest
-from ops.rooms.services.calendar_events import build_dated_events
-from ops.rooms.services.calendar_sections import select_sections
-from ops.rooms.services.timetable import timetable_row
+from ops.services.calendars.calendar_events import build_dated_events
+from ops.services.calendars.calendar_sections import select_sections
+from ops.services.timetable import timetable_row
 from ops.text.translations import get_translations
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.pending_decisions import pending_decisions

@@ -22,9 +22,9 @@ from unittest.mock import patch
 
 from nodes.config.today import NOW_VARIABLE
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.rooms.services.correction_effects import DryRun, applied_effects, dry_run, require_previewed_outcome
-from ops.rooms.services.correction_scope import InvalidCorrection
-from ops.rooms.services.new_requests import booked_times
+from ops.services.correction_effects import DryRun, applied_effects, dry_run, require_previewed_outcome
+from ops.services.correction_scope import InvalidCorrection
+from ops.services.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated

@@ -9,7 +9,7 @@ import pytest
 
 from es.name_validation import is_name
 from nodes.imports.requests import TermDetails
-from ops.rooms.services.new_requests import validate_details
+from ops.services.new_requests import validate_details
 from ops.web.api.writing.section_list_parser import SectionList, parse_section_list
 from projections.rooms.domain.term_calendar import TermCalendar
 

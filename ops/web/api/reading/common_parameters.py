@@ -9,7 +9,7 @@ from typing import Annotated, Final, NamedTuple
 
 from msgspec import Meta
 
-from ops.rooms.services.timetable import TimetableFilters, UnknownName, resolve_filters
+from ops.services.timetable import TimetableFilters, UnknownName, resolve_filters
 from ops.web.api.endpoints import INTEGER_MAX, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, not_found_error

@@ -10,8 +10,8 @@ from typing import Annotated, Any, Final
 from msgspec import Meta, Struct, field
 from starlette.responses import Response
 
-from ops.rooms.services.calendar_sections import TermSections, select_sections
-from ops.rooms.services.timetable import TimetableFilters, timetable_row
+from ops.services.calendars.calendar_sections import TermSections, select_sections
+from ops.services.timetable import TimetableFilters, timetable_row
 from ops.terminal.time_zone import today
 from ops.text.translations import get_translations
 from ops.web.api.endpoints import Endpoint, Input, Name
@@ -154,7 +154,7 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
         raise ApiError(409, f"term {term.name} has no dates; set them with `aulario term dates`", field="term")
 
     def render_calendar() -> bytes:
-        from ops.rooms.services.calendar_files import render_dated_calendar
+        from ops.services.calendars.calendar_files import render_dated_calendar
 
         sections = TermSections(term.calendar, ())
         if term.is_opened:

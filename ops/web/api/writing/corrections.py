@@ -17,12 +17,12 @@ from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, TermChangeReply
-from ops.rooms.services.booking_editor import BookingEditor
-from ops.rooms.services.correction_effects import applied_effects
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.corrections import CorrectionBuilder
-from ops.rooms.services.effect_records import SectionEffect, effect_records
-from ops.rooms.services.server_requests import ignored_start_date_warning
+from ops.services.booking_editor import BookingEditor
+from ops.services.correction_effects import applied_effects
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.corrections import CorrectionBuilder
+from ops.services.effect_records import SectionEffect, effect_records
+from ops.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call

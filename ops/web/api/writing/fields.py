@@ -8,7 +8,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from es.name_validation import ID_MAX, clean_text, find_name_error, normalize_nfc
-from ops.rooms.services.new_requests import validate_details
+from ops.services.new_requests import validate_details
 from ops.web.api.endpoints import Name
 from ops.web.api.problems import invalid_field_error
 from projections.rooms.domain.catalog import SEATS_MAX

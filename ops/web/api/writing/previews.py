@@ -5,7 +5,7 @@ from __future__ import annotations
 from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_effects import BookingCommand, DryRun
+from ops.services.correction_effects import BookingCommand, DryRun
 from ops.terminal.time_zone import today
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import unavailable_error

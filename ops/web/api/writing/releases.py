@@ -13,11 +13,11 @@ from es.name_validation import normalize_nfc
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.booking_editor import build_release_command, release_needs_calendar
-from ops.rooms.services.correction_effects import applied_effects
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.effect_records import SectionEffect, effect_records
-from ops.rooms.services.server_requests import command_to_request, ignored_start_date_warning
+from ops.services.booking_editor import build_release_command, release_needs_calendar
+from ops.services.correction_effects import applied_effects
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.effect_records import SectionEffect, effect_records
+from ops.services.server_requests import command_to_request, ignored_start_date_warning
 from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call

@@ -13,11 +13,11 @@ from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.services.bulk_submit import current_rooms
-from ops.rooms.services.new_requests import apply_date_range, booked_times
-from ops.rooms.services.server_requests import build_hold_request, known_program_id
-from ops.rooms.services.submit import ignored_requirements_warning
-from ops.rooms.services.term_dates import find_term_calendar
+from ops.services.imports.bulk_submit import current_rooms
+from ops.services.new_requests import apply_date_range, booked_times
+from ops.services.server_requests import build_hold_request, known_program_id
+from ops.services.submit import ignored_requirements_warning
+from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import utc_datetime
 from ops.text.effects import summarize_meetings
 from ops.text.translations import get_translations

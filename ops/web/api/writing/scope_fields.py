@@ -7,7 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
+from ops.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
 from ops.text.translations import get_translations
 from ops.web.api.problems import ApiError, invalid_field_error
 

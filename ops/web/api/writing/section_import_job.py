@@ -9,10 +9,10 @@ from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms import principals
 from nodes.rooms.wire.messages import FAILED, Res
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
-from ops.rooms.services.import_results import ImportReport
-from ops.rooms.services.submit import FOR_WHOLE_WEEK
-from ops.rooms.services.term_for_import import stored_receipts, term_details
+from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
+from ops.services.imports.import_results import ImportReport
+from ops.services.imports.term_for_import import stored_receipts, term_details
+from ops.services.submit import FOR_WHOLE_WEEK
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.import_plans import unrelated_list_warning

@@ -20,9 +20,9 @@ from nodes.rooms.wire.schema import PlacementsRequest, ProgramRequest, Registrar
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.cluster.grants.model import GrantRefused
-from ops.rooms.services.sender import Sender
-from ops.rooms.services.server_requests import ask_primary, is_unanswered, with_attribution
-from ops.rooms.services.submit import ask_faculty
+from ops.services.sender import Sender
+from ops.services.server_requests import ask_primary, is_unanswered, with_attribution
+from ops.services.submit import ask_faculty
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomCell

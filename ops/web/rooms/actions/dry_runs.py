@@ -26,7 +26,7 @@ from ops.log.reader import (
     replay_committed_events,
 )
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.rooms.services.correction_effects import BookingCommand, DryRun, dry_run
+from ops.services.correction_effects import BookingCommand, DryRun, dry_run
 from ops.terminal.exit_codes import CommandExit
 
 _Result = TypeVar("_Result")

@@ -7,9 +7,9 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Final, TypeVar
 
 from nodes.config.cluster import ClusterConfig
-from ops.rooms.services.bulk_submit import BulkSubmission
-from ops.rooms.services.import_sending import overlaps_other_import, send_import
-from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch, find_mismatch_cause
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.import_sending import overlaps_other_import, send_import
+from ops.services.imports.preview_mismatches import MismatchCause, PreviewMismatch, find_mismatch_cause
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.planning.import_options import ImportOptions

@@ -13,7 +13,7 @@ from starlette.concurrency import run_in_threadpool
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.import_undo import UndoPlan, UndoStep, plan_undo
+from ops.services.imports.import_undo import UndoPlan, UndoStep, plan_undo
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.dry_runs import call_with_state_in_child

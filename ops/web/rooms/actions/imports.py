@@ -20,12 +20,12 @@ from nodes.imports.requests import RequestImport
 from nodes.rooms import principals
 from ops.log.reader import local_log_directories, path_for_crash_message
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.rooms.services.bulk_submit import BulkSubmission
-from ops.rooms.services.import_limits import ExceededLimit, find_exceeded_limit
-from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unreadable_row_sections
-from ops.rooms.services.new_requests import default_start_date
-from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch
-from ops.rooms.services.term_for_import import read_import_history
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.import_limits import ExceededLimit, find_exceeded_limit
+from ops.services.imports.import_preview import YOUNG_OBJECTS_MAX, preview_import, unreadable_row_sections
+from ops.services.imports.preview_mismatches import MismatchCause, PreviewMismatch
+from ops.services.imports.term_for_import import read_import_history
+from ops.services.new_requests import default_start_date
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_principal

@@ -10,7 +10,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.new_faculties import plan_new_faculties
+from ops.services.imports.new_faculties import plan_new_faculties
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.rooms.actions.commands import CommandSender, operator_principal
 from ops.web.rooms.live.log_follower import LogFollower

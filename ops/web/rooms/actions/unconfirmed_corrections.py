@@ -13,9 +13,9 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_effects import require_previewed_outcome
-from ops.rooms.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
-from ops.rooms.services.term_dates import find_term_calendar
+from ops.services.correction_effects import require_previewed_outcome
+from ops.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
+from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import today
 from ops.text.corrections import section_state_in_words
 from ops.web.rooms.actions.commands import CHANGED, refusal_if_too_large

@@ -24,7 +24,7 @@ from nodes.rooms.wire.messages import Receipt
 from ops.log.follow import CommittedEvent
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
-from ops.rooms.services.logged_settings import logged_settings_from_history
+from ops.services.logged_settings import logged_settings_from_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.rooms.live.primary_link import PrimaryLink
 from projections.rooms.history.store import RequestHistory

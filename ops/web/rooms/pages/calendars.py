@@ -20,7 +20,7 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from ops.cluster.grants.model import FEED, FEED_PATH, hash_secret
-from ops.rooms.services.calendar_sections import (
+from ops.services.calendars.calendar_sections import (
     BUILDING,
     PROGRAM,
     ROOM,
@@ -112,7 +112,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return await get_site_context(request).download_workers.render_in_worker(partial(render_calendar_file, request))
 
     def render_calendar_file(request: Request) -> Response:
-        from ops.rooms.services.calendar_files import render_dated_calendar, render_weekly_calendar
+        from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 
         selection = read_selection(request)
         date_texts = [request.query_params.get(key, "") for key in ("desde", "hasta")]

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from ops.rooms.services.corrections import CorrectionBuilder
+from ops.services.corrections import CorrectionBuilder
 from ops.text.placements import append_date_limits
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN

@@ -22,10 +22,10 @@ from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.correction_effects import applied_effects, with_alternative_room
-from ops.rooms.services.correction_scope import CorrectionScope
-from ops.rooms.services.corrections import room_search
-from ops.rooms.services.server_requests import ignored_start_date_warning
+from ops.services.correction_effects import applied_effects, with_alternative_room
+from ops.services.correction_scope import CorrectionScope
+from ops.services.corrections import room_search
+from ops.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import today
 from ops.text.corrections import (
     closures_in_words,

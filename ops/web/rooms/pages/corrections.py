@@ -19,10 +19,10 @@ from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.corrections import CorrectionBuilder
-from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.rooms.services.shared_closures import moves_needed_in_other_terms
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.corrections import CorrectionBuilder
+from ops.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.shared_closures import moves_needed_in_other_terms
 from ops.text.corrections import requirements_in_words
 from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations

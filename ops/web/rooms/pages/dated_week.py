@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import fold_for_search
-from ops.rooms.services.timetable import closure_notes
+from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (

@@ -14,7 +14,7 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import TEXT_CHARS_MAX, clean_text
 from nodes.imports.cells import split_labels
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_scope import InvalidCorrection
+from ops.services.correction_scope import InvalidCorrection
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations

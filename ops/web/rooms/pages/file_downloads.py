@@ -15,8 +15,8 @@ from starlette.routing import BaseRoute, Route
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.rooms import principals
-from ops.rooms.services.row_matching import TermRequests
-from ops.rooms.services.write_back import copy_file_with_rooms
+from ops.services.imports.row_matching import TermRequests
+from ops.services.imports.write_back import copy_file_with_rooms
 from ops.text.diagnostics import diagnostics_in_words
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_principal

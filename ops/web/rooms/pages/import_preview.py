@@ -8,8 +8,8 @@ from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.columns import IGNORED
-from ops.rooms.services.bulk_submit import current_rooms
-from ops.rooms.services.import_results import ImportReport, RowKind, RowResult
+from ops.services.imports.bulk_submit import current_rooms
+from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.text.dates import requested_times_in_words
 from ops.text.diagnostics import SHOWN_LINES, diagnostics_in_words
 from ops.text.import_plans import (

@@ -22,9 +22,9 @@ from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
-from ops.rooms.services.term_for_import import sections_corrected_since_preview, term_details
-from ops.rooms.services.write_back import ReadOptions
+from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
+from ops.services.imports.term_for_import import sections_corrected_since_preview, term_details
+from ops.services.imports.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.time_zone import today

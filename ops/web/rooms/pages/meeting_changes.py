@@ -13,8 +13,8 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.booking_editor import SelectedMeetings
-from ops.rooms.services.correction_scope import InvalidCorrection
+from ops.services.booking_editor import SelectedMeetings
+from ops.services.correction_scope import InvalidCorrection
 from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.translations import Translations

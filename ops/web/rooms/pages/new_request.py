@@ -19,10 +19,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.cells import split_labels
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
-from ops.rooms.services.new_requests import apply_date_range
-from ops.rooms.services.server_requests import build_hold_request, known_program_id
-from ops.rooms.services.submit import were_hours_ignored
-from ops.rooms.services.term_for_import import inherit_denied_row_origin
+from ops.services.imports.term_for_import import inherit_denied_row_origin
+from ops.services.new_requests import apply_date_range
+from ops.services.server_requests import build_hold_request, known_program_id
+from ops.services.submit import were_hours_ignored
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal

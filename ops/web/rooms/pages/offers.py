@@ -13,8 +13,8 @@ from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest
-from ops.rooms.services.term_dates import find_term_calendar
-from ops.rooms.services.term_for_import import inherit_denied_row_origin
+from ops.services.imports.term_for_import import inherit_denied_row_origin
+from ops.services.term_dates import find_term_calendar
 from ops.web.forms import read_form
 from ops.web.rooms.actions.commands import CommandSender, wait_for_request_number
 from ops.web.rooms.live.log_follower import LogFollower

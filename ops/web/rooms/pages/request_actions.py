@@ -15,9 +15,9 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.booking_editor import build_release_command
-from ops.rooms.services.correction_scope import CorrectionScope
-from ops.rooms.services.server_requests import command_to_request
+from ops.services.booking_editor import build_release_command
+from ops.services.correction_scope import CorrectionScope
+from ops.services.server_requests import command_to_request
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from ops.rooms.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
+from ops.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, table_download_response

@@ -18,9 +18,9 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from ops.rooms.services.export_rows import COLUMNS
-from ops.rooms.services.placement_fields import non_empty_columns
-from ops.rooms.services.timetable import (
+from ops.services.export_rows import COLUMNS
+from ops.services.placement_fields import non_empty_columns
+from ops.services.timetable import (
     APPENDED_COLUMNS,
     closure_notes,
     date_footnotes,

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from urllib.parse import urlencode
 
 from nodes.rooms import principals
-from ops.rooms.services.term_dates import find_term_calendar
+from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import now, today
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import hours_in_words

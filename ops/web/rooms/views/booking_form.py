@@ -9,7 +9,7 @@ from typing import Final
 from es.name_validation import clean_text, find_name_error
 from nodes.imports.cells import split_labels
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.services.new_requests import apply_date_range, validate_details
+from ops.services.new_requests import apply_date_range, validate_details
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words
 from ops.text.meeting_times import join_with_and, time_range_in_words

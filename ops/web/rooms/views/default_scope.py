@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ops.rooms.services.correction_scope import CorrectionScope
+from ops.services.correction_scope import CorrectionScope
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words
 from ops.text.translations import Translations

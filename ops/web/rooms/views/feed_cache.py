@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import Final, TypeVar
 
 from ops.cluster.grants.model import Grant
-from ops.rooms.services.calendar_sections import TermSections, select_feed_sections
+from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
 from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.history.store import RequestHistory
@@ -50,7 +50,7 @@ class FeedCache:
         return self._history.seq, _entity_tag(select_feed_sections(self._history, feed.subject, feed.name), feed.name)
 
     def _render_feed(self, feed: Grant) -> tuple[str, bytes]:
-        from ops.rooms.services.calendar_files import render_feed_calendar
+        from ops.services.calendars.calendar_files import render_feed_calendar
 
         terms = select_feed_sections(self._history, feed.subject, feed.name)
         return _entity_tag(terms, feed.name), render_feed_calendar(terms, feed.name)
@@ -58,7 +58,7 @@ class FeedCache:
 
 def preload_calendar_library() -> None:
     """Import the slow calendar library in the server, or else every worker would import it again."""
-    import_module("ops.rooms.services.calendar_files")
+    import_module("ops.services.calendars.calendar_files")
 
 
 def _entity_tag(terms: Sequence[TermSections], name: str) -> str:

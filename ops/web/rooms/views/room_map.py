@@ -20,7 +20,7 @@ from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.single_date import has_dated_meetings
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
-from ops.rooms.services.term_dates import find_term_calendar
+from ops.services.term_dates import find_term_calendar
 from ops.terminal import time_zone
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closure_in_words

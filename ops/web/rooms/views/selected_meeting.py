@@ -11,7 +11,7 @@ from uuid import uuid4
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ops.rooms.services.booking_editor import BookingEditor
+from ops.services.booking_editor import BookingEditor
 from ops.terminal.time_zone import now, today
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none, parse_minutes_or_none

@@ -10,7 +10,7 @@ from nodes.config.cluster import LoggedSettings
 from nodes.imports.faculty_lookup import FacultyResolver
 from ops.cluster import launcher
 from ops.config.directory import prepare_cluster
-from ops.rooms.services.new_faculties import plan_new_faculties
+from ops.services.imports.new_faculties import plan_new_faculties
 
 
 def new_cluster(directory, **options):

@@ -18,7 +18,7 @@ from ops.config.directory import prepare_cluster
 from ops.lab.tour.term import CLOSED_ROOM, InventedTerm, campus_rooms
 from ops.lab.tour.traffic import ABANDON_EVERY, BOOKINGS_KEPT, Traffic
 from ops.lab.tour.welcome import DASHBOARD_URL
-from ops.rooms.services.server_requests import build_hold_request
+from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Reserve
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import CANCELLED, MOVED, DatedSchedule

@@ -8,15 +8,15 @@ from datetime import date, timedelta
 import pytest
 
 from es.replication.fold import Fold
-from ops.rooms.services.correction_effects import (
+from ops.services.correction_effects import (
     applied_effects,
     dry_run,
     require_previewed_outcome,
     with_alternative_room,
 )
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.corrections import CorrectionBuilder, find_concurrent_changes, room_search
-from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.corrections import CorrectionBuilder, find_concurrent_changes, room_search
+from ops.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.text.corrections import section_state_in_words
 from ops.text.effects import effects_in_words
 from ops.text.translations import get_translations

@@ -6,12 +6,12 @@ from datetime import date
 
 import pytest
 
-from ops.rooms.services.booking_editor import BookingEditor, build_release_command
-from ops.rooms.services.correction_effects import applied_effects, require_previewed_outcome
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.rooms.services.corrections import CorrectionBuilder
-from ops.rooms.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.rooms.services.effect_records import effect_records
+from ops.services.booking_editor import BookingEditor, build_release_command
+from ops.services.correction_effects import applied_effects, require_previewed_outcome
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.corrections import CorrectionBuilder
+from ops.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.effect_records import effect_records
 from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
 from projections.rooms.commands import CorrectPlacements, Release, SetTermDates

@@ -6,8 +6,8 @@ import pytest
 from click.testing import CliRunner
 
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms import request as command
-from ops.rooms.services.submit import ignored_requirements_warning
+from ops.rooms.bookings import request as command
+from ops.services.submit import ignored_requirements_warning
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from ops.lab.scratch_directory import find_free_base_port
-from ops.rooms.services.import_limits import find_exceeded_limit
+from ops.services.imports.import_limits import find_exceeded_limit
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.machine import RoomsMachine

@@ -8,8 +8,8 @@ import pytest
 
 from es.log.snapshot import restore_copy
 from es.replication.fold import Fold
-from ops.rooms.services.import_undo import plan_undo
-from ops.rooms.services.term_for_import import read_import_history
+from ops.services.imports.import_undo import plan_undo
+from ops.services.imports.term_for_import import read_import_history
 from ops.text.reasons import ROW_MISSING
 from ops.text.requests import describe_lifecycle_steps
 from ops.text.translations import get_translations

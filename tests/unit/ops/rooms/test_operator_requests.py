@@ -30,9 +30,9 @@ from nodes.transport.encoding import Encoding
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
 from ops.rooms import operator_requests as asking
-from ops.rooms import release as release_module
-from ops.rooms import term_close
-from ops.rooms.services import server_requests
+from ops.rooms.bookings import release as release_module
+from ops.rooms.terms import term_close
+from ops.services import server_requests
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog

@@ -21,8 +21,8 @@ from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context
 from ops.cli import cli
 from ops.config.directory import config_in_force
-from ops.rooms.request import _result_lines
-from ops.rooms.services import submit
+from ops.rooms.bookings.request import _result_lines
+from ops.services import submit
 from ops.terminal.exit_codes import run_and_exit
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines

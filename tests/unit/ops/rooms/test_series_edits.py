@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from ops.rooms.services.booking_editor import BookingEditor
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.booking_editor import BookingEditor
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.text.amendments import describe_times_by_pattern
 from projections.rooms.commands import NOT_FREE, Amendment
 from projections.rooms.directory.commands import ChangeDirectory

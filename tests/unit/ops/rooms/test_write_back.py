@@ -12,8 +12,8 @@ from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
 from nodes.imports.requests import TermDetails, read_requests
-from ops.rooms.services.row_matching import TermRequests
-from ops.rooms.services.write_back import ReadOptions, copy_file_with_rooms
+from ops.services.imports.row_matching import TermRequests
+from ops.services.imports.write_back import ReadOptions, copy_file_with_rooms
 from ops.text.translations import get_translations
 from ops.web.rooms.actions import import_archive
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile

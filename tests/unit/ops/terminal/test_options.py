@@ -10,8 +10,9 @@ import pytest
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import CloseRequest, ProgramRequest, ReleaseRequest
 from ops.rooms import operator_requests as asking
-from ops.rooms import release as release_module
-from ops.rooms import request, term_close
+from ops.rooms.bookings import release as release_module
+from ops.rooms.bookings import request
+from ops.rooms.terms import term_close
 from ops.terminal.options import format_cluster_flag
 
 TEXTS = ["plain", "two words", "it's", "--help", "-x", "-", "--", "--x=y"]

@@ -9,10 +9,10 @@ from uuid import uuid4
 from es.replication.fold import Fold
 from nodes.imports.requests import read_requests
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.services.import_preview import unreadable_row_sections
-from ops.rooms.services.import_results import ImportReport
-from ops.rooms.services.import_undo import plan_undo
-from ops.rooms.services.term_for_import import inherit_denied_row_origin, read_import_history, term_details
+from ops.services.imports.import_preview import unreadable_row_sections
+from ops.services.imports.import_results import ImportReport
+from ops.services.imports.import_undo import plan_undo
+from ops.services.imports.term_for_import import inherit_denied_row_origin, read_import_history, term_details
 from ops.text.reasons import ROW_CHANGED, ROW_MISSING
 from ops.text.translations import get_translations
 from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult

@@ -6,9 +6,9 @@ from uuid import NAMESPACE_OID, uuid5
 
 from nodes.imports.requests import RequestImport
 from nodes.rooms.wire import result_message
-from ops.rooms.import_output import print_room_plan
-from ops.rooms.services.import_results import ImportReport
-from ops.rooms.services.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
+from ops.rooms.imports.import_output import print_room_plan
+from ops.services.imports.import_results import ImportReport
+from ops.services.imports.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
 from ops.text.translations import get_translations
 from projections.rooms.commands import CloseTerm, Correct, Release, Result
 from projections.rooms.domain.requirements import Requirements

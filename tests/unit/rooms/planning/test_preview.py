@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ops.rooms.services.bulk_submit import describe_result
+from ops.services.imports.bulk_submit import describe_result
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import Hours

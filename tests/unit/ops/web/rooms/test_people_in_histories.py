@@ -8,8 +8,8 @@ import re
 import pytest
 
 from ops.log.event_summaries import event_row
-from ops.rooms.allocation_output import print_allocations, print_changes
-from ops.rooms.explain import _explanation_json_fields, _explanation_lines, _find_and_explain
+from ops.rooms.bookings.explain import _explanation_json_fields, _explanation_lines, _find_and_explain
+from ops.rooms.listings.allocation_output import print_allocations, print_changes
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.time_zone import today

@@ -1,0 +1,1 @@
+"""Commands that request, change, explain and release one booking."""

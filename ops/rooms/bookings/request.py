@@ -1,0 +1,418 @@
+"""`aulario request`: request rooms from a faculty on behalf of a program."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import click
+
+from es.errors import LogError
+from es.name_validation import normalize_nfc
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
+from nodes.rooms.clients.program_client import NOT_LET_IN
+from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
+from nodes.transport.curve import CurveSecurity, security_of
+from nodes.transport.sockets import Context, context
+from ops.rooms.bookings.request_prompts import resolve_mistake_warning
+from ops.rooms.options.request_options import DayOptions, FileOptions, RequestOptions, parse_detail_options
+from ops.services.logged_settings import current_configuration, ignored_term_warning
+from ops.services.new_requests import booked_times
+from ops.services.server_requests import request_rooms_as_operator
+from ops.services.submit import ask_faculty, ignored_requirements_warning
+from ops.terminal.confirmation import yes_option
+from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.options import (
+    DATE,
+    FILE_THERE,
+    NAME,
+    ClusterOptions,
+    cluster_options,
+    columns_option,
+    duration_option,
+    pasteable_command,
+    pasteable_option,
+    sheet_option,
+    unreachable_cluster_advice,
+)
+from ops.terminal.output import JSON, TABLE, format_receipt, output_option, print_json, printable_text
+from ops.terminal.streams import report_outcome_if_stdout_fails
+from ops.terminal.wrapping import echo
+from ops.text.room_ranges import room_list
+from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.meeting_times import hour_texts, week_texts
+from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements, dated_span_text
+
+EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
+
+
+@click.command()
+@click.argument("program", type=NAME, required=False)
+@click.argument("classrooms", type=click.IntRange(0, 1_000), required=False)
+@click.argument("labs", type=click.IntRange(0, 1_000), required=False)
+@cluster_options
+@click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The program's faculty.")
+@click.option("--term", type=NAME, help="The term (default: the current one).")
+@click.option("--partial", is_flag=True, help="Accept fewer rooms if not all are available.")
+@click.option("--seats", type=click.IntRange(1, SEATS_MAX), metavar="N", help="Require at least N seats per room.")
+@click.option("--need", "needs", type=NAME, multiple=True, metavar="LABEL", help="Require rooms with this label.")
+@click.option("--prefer", "wishes", type=NAME, multiple=True, metavar="LABEL", help="Prefer rooms with this label.")
+@click.option("--when", metavar="HOURS", help="Book only these times: 'Mo We 8:00-9:50' or 'Oct 14 10-12'.")
+@click.option("--weeks", metavar="WEEKS", help="With --when: book only these weeks of the term, such as 1-7,9.")
+@click.option(
+    "--from",
+    "first",
+    type=DATE,
+    metavar="DATE",
+    help="The first day (default: today). With --file: the term's first day, if it has none.",
+)
+@click.option("--until", "last", type=DATE, metavar="DATE", help="The last day (default: the term's).")
+@click.option("--on", type=DATE, metavar="DATE", help="Only this date.")
+@click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
+@click.option(
+    "--detail",
+    "details",
+    multiple=True,
+    metavar="NAME=TEXT",
+    help="Store a text such as title=Midterm or instructor=Ruiz. May be repeated.",
+)
+@click.option("--group", type=NAME, help="The section or purpose, to tell a program's requests apart.")
+@click.option("--review", is_flag=True, help="Show the proposed rooms before accepting; needs the faculty's key.")
+@click.option("--new", "is_new", is_flag=True, help="Skip the checks for a misspelled name or a duplicate request.")
+@click.option("--random", "is_random", is_flag=True, help="Request 7 to 10 classrooms and 2 to 4 labs, at random.")
+@click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier request, given its complete id.")
+@click.option(
+    "--change",
+    "change_id",
+    type=NAME,
+    metavar="TX",
+    help="Change the --seats, --when, --weeks, --need or --detail of this confirmed request.",
+)
+@click.option("--during", metavar="HOURS", help="With --change and --on: choose one of the day's meetings.")
+@click.option("--restore", "restores", is_flag=True, help="With --change and --on: restore a cancelled meeting.")
+@click.option("--name", metavar="NAME", help="With --change: the name to display; '' shows the program again.")
+@click.option("--no-needs", "drops_needs", is_flag=True, help="With --change: require no labels any more.")
+@click.option("--reason", type=NAME, help="With --change: the reason, which is recorded in the log.")
+@click.option("--dry-run", "is_dry_run", is_flag=True, help="With --change: show the result without changing anything.")
+@click.option("--as", "principal", metavar="PRINCIPAL", help="With --change: act as operator:NAME or faculty:ID.")
+@click.option("--file", type=FILE_THERE, metavar="FILE", help="Send one request per row of a CSV file or spreadsheet.")
+@columns_option
+@sheet_option
+@duration_option
+@click.option("--again", is_flag=True, help="With --file: resubmit rows that got no rooms before.")
+@click.option("--apart", is_flag=True, help="With --file: allow a different room for each row of a section.")
+@click.option("--cross-listed", is_flag=True, help="With --file: give sections that are taught together one room.")
+@click.option(
+    "--replace/--add",
+    "replaces",
+    default=None,
+    help="With --file: let rows win over changes made by hand, or add changed rows as new.",
+)
+@click.option("--release-missing", is_flag=True, help="With --file: release sections that have left the list.")
+@click.option(
+    "--list",
+    "list_name",
+    type=NAME,
+    metavar="NAME",
+    help="With --file: keep this list apart from others with the same sections.",
+)
+@click.option("--keep-rooms", is_flag=True, help="With --file: give sections the rooms that the file names.")
+@click.option("--in-order", is_flag=True, help="With --file: assign rooms row by row, without a plan.")
+@click.option("--ignore-order", is_flag=True, help="With --file: give earlier rows no priority, if more then fit.")
+@click.option("--move", is_flag=True, help="With --file: move existing allocations if more sections then fit.")
+@click.option("--add-faculties", is_flag=True, help="With --file: create the faculties that the cluster lacks.")
+@click.option(
+    "--add-faculty",
+    "confirmed_faculties",
+    type=NAME,
+    multiple=True,
+    metavar="NAME",
+    help="Like --add-faculties, and create NAME even if it looks like a typo.",
+)
+@yes_option
+@output_option(TABLE, JSON)
+def request(
+    cluster: ClusterOptions,
+    faculty_id: int | None,
+    term: str | None,
+    change_id: str | None,
+    principal: str | None,
+    file: Path | None,
+    output: str,
+    **values: Any,
+) -> None:
+    """Request CLASSROOMS classrooms and LABS labs for PROGRAM from its faculty.
+
+    A LABEL is a piece of equipment, a building or any other attribute in the room list. --need and --prefer may be
+    repeated. --seats, --need and --prefer apply to every room of the request, including labs.
+
+    With --when, the rooms are booked only for those hours of each week, and others can use them at other times. Common
+    notations such as "LMi 8-10" and "MWF 9:00 AM - 9:50 AM" are accepted, and their interpretation is printed. --weeks
+    limits the booking to some weeks, counted from the start of the term. --from and --until give a series its first and
+    last day. A series skips the term's breaks. In a running term it begins today, unless you pass --whole-term or
+    state its weeks or first day.
+
+    With dates, as in "Oct 14 10-12", "Jan 12-14 9-17" or "Jan 12 10-12, Jan 19 10-12", the rooms are booked for those
+    meetings, even during a break. This needs a term with dates. Without a log on this machine, include the year.
+
+    If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
+    identical request, you are asked to confirm. Without a terminal, a note is printed instead.
+
+    With --change, the request keeps its room if that is still suitable, and otherwise gets another. If no larger room
+    is free, it stays over capacity. If no room is free at the new hours, nothing changes.
+
+    With --file, each row of the file is a request. The command previews the results and asks for confirmation. Sending
+    a file again never books a row twice. If the rows have hours, each section gets one room for all its hours. If such
+    a row has changed since it was sent, only its changed values are applied, which never costs the section its room.
+    Bookings and corrections made by hand stay, unless you pass --replace. Sections that have left the list are
+    reported. Dates in the file, such as those of exams, need a term with dates or --from.
+
+    The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
+    and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
+
+    --add-faculties adds the file's unknown faculties to the cluster. They have no process or key of their own, so
+    adding them and booking for them need an operator's key.
+
+    Exit status 0 if the rooms are granted and 1 if not; 3 if the faculty was not reached, the outcome is unknown or the
+    result could not be printed; 130 after Ctrl-C. If the outcome is unknown, retry with the printed transaction id.
+
+    \b
+    Examples:
+      aulario request --dir cluster --faculty 1 "Ingeniería de Sistemas" 7 2
+      aulario request --faculty 2 Biología --random -o json
+      aulario request --faculty 2 Biología 9 3 --term 2026-1 --partial
+      aulario request --faculty 3 Medicina 1 0 --seats 120 --need accesible --prefer "Bloque A"
+      aulario request --faculty 1 "Cálculo I" 1 0 --seats 45 --when "LMi 8-10" --group 02
+      aulario request --faculty 1 Taller 1 0 --seats 20 --when "Vi 14-18" --weeks 1-7,9
+      aulario request --faculty 1 "Guest lecture" 1 0 --seats 80 --when "Oct 14 10-12"
+      aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
+      aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
+      aulario request --change 7f3b9c04 --seats 62
+      aulario request --change 7f3b9c04 --on 2026-10-14 --when "Oct 16 10-12"
+      aulario request --change 7f3b9c04 --on 2026-10-21 --restore
+      aulario request --file requests.xlsx --term 2026-1
+    """
+    options = RequestOptions(**{name: values[name] for name in RequestOptions._fields})
+    days = DayOptions.from_options(values["first"], values["last"], values["on"], whole_term=values["whole_term"])
+    file_options = FileOptions(**{name: values[name] for name in FileOptions._fields})
+    if change_id is not None:
+        from ops.rooms.bookings.amend_request import NewValues, amend_request
+        from ops.rooms.options.correction_scope import ScopeOptions
+
+        needs = tuple(options.needs) if options.needs or values["drops_needs"] else None
+        name = values["name"] and normalize_nfc(values["name"])
+        new_values = NewValues(
+            options.seats,
+            options.when,
+            options.weeks,
+            parse_detail_options(options.details),
+            needs,
+            name,
+            values["restores"],
+        )
+        limits = ScopeOptions(days.first, days.last, is_whole_term=days.whole_term, during=values["during"])
+        amend_request(
+            change_id,
+            cluster,
+            principal,
+            output,
+            faculty_id=faculty_id,
+            term=term,
+            values=new_values,
+            limits=limits,
+            transaction_id=options.transaction_id,
+            reason=values["reason"],
+            is_dry_run=values["is_dry_run"],
+        )
+    elif principal is not None:
+        raise click.UsageError("--as requires --change")
+    elif values["reason"] is not None or values["is_dry_run"]:
+        raise click.UsageError("--reason and --dry-run require --change")
+    elif values["during"] or values["restores"] or values["name"] is not None or values["drops_needs"]:
+        raise click.UsageError("--during, --restore, --name and --no-needs require --change")
+    elif file is not None:
+        from ops.rooms.imports.request_file import import_request_file
+
+        options.reject_if_used_with_file(days)
+        import_request_file(file, cluster, term, faculty_id, file_options, output)
+    else:
+        file_options.reject_if_used_without_file()
+        if options.program is None:
+            raise click.UsageError("Missing argument 'PROGRAM'.")
+        if faculty_id is None:
+            raise click.UsageError("Missing option '--faculty'.")
+        cluster = cluster.with_cached_configuration()
+        program_request = options.build_request(cluster, term, days)
+        _submit_request(cluster, faculty_id, program_request, review=options.review, output=output)
+
+
+def _submit_request(
+    cluster: ClusterOptions, faculty_id: int, request: ProgramRequest, *, review: bool, output: str
+) -> None:
+    """Send the request to the faculty (with `review`, directly to the servers) and print the result.
+
+    Raise click's Exit with the exit status, or CommandExit, ConfigError or KeysError.
+    """
+    config = current_configuration(cluster)
+    if request.term is None and (warning := ignored_term_warning(config, cluster.cluster_flag)):
+        echo(warning, err=True)
+    if review:
+        from ops.rooms.bookings.request_prompts import look_up_program_id, review_proposal
+
+        if not sys.stdin.isatty():
+            raise click.UsageError("--review requires a terminal")
+        program_id = look_up_program_id(cluster, faculty_id, request.program)
+    cluster_flags = cluster.cluster_flag
+    send = _choose_request_sender(config, faculty_id, cluster_flags)
+    interrupt_on_signals()
+    start_s = time.monotonic()
+    next_request: ProgramRequest | None = request
+    try:
+        with defer_interrupts(), context() as sockets:
+            while next_request is not None:
+                request = next_request
+                if review:
+                    response, elapsed_us = review_proposal(config, faculty_id, program_id, request, sockets)
+                else:
+                    response, elapsed_us = send(request, sockets)
+                next_request = resolve_mistake_warning(request, response)
+        exit_code = _exit_code(response)
+    except KeyboardInterrupt:
+        response = Res(request.transaction_id or "", UNKNOWN, None, "interrupted while waiting for the faculty")
+        elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
+    elapsed_ms = round(elapsed_us / 1_000, 1)
+    retry_command = _retry_command(request, config.current_term, faculty_id, cluster_flags)
+    outcome = f"the outcome is {response.status}; retry with the same id to get the result: {retry_command}"
+    with report_outcome_if_stdout_fails(outcome):
+        dates = _describe_booked_dates(cluster, request, response)
+        if output == JSON:
+            retry_fields = {"again": retry_command} if response.status == UNKNOWN else {}
+            date_fields = {"dates": dates} if dates else {}
+            print_json(
+                {
+                    "faculty_id": faculty_id,
+                    **fields_of(response),
+                    **date_fields,
+                    **retry_fields,
+                    "elapsed_ms": elapsed_ms,
+                }
+            )
+        else:
+            denial = _denial_lines(cluster, faculty_id, request, response)
+            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, cluster_flags, dates), *denial)))
+    if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
+        echo(note, err=True)
+    raise click.exceptions.Exit(exit_code)
+
+
+def _choose_request_sender(
+    config: ClusterConfig, faculty_id: int, cluster_flags: str
+) -> Callable[[ProgramRequest, Context], tuple[Res, int]]:
+    """Return a function that sends a request to the faculty's process or, if it has none, to the primary."""
+    has_process = any(faculty.id == faculty_id for faculty in config.faculties)
+    if not has_process and faculty_id in config.logged.faculties:
+        return lambda request, sockets: request_rooms_as_operator(config, faculty_id, request, sockets)
+    endpoint = config.faculty(faculty_id).endpoint
+    security = security_of(config, principals.program(faculty_id))
+    if isinstance(security, CurveSecurity) and security.allow_list.newest(principals.faculty(faculty_id)) is None:
+        no_key = f"no key of faculty:{faculty_id} is allowed in {config.keys}"
+        raise CommandExit(f"{no_key}, so the request was not sent; see aulario keys list {cluster_flags}", UNREACHABLE)
+    answer_ms = config.timing.answer_ms
+    return lambda request, sockets: ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
+
+
+def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, response: Res) -> str:
+    """Describe the dates of an accepted request, or return "" if it meets in every week of the term."""
+    requirements = response.fit or ANY
+    if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
+        return ""
+    from ops.rooms.options.term_dates import read_calendar
+    from ops.text.effects import summarize_meetings
+    from ops.text.translations import get_translations
+
+    # The result must be printed even if there is no readable log, or the user will not wait for a long one.
+    with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
+        times = booked_times(requirements, read_calendar(cluster, request.term))
+        return "" if times is None else summarize_meetings(times, get_translations("en"))
+    return requirements.times_suffix.strip()
+
+
+def _denial_lines(cluster: ClusterOptions, faculty_id: int, request: ProgramRequest, response: Res) -> Iterable[str]:
+    if response.status != DENIED:
+        return ()
+    from ops.rooms.bookings.denial import explain_denial  # reading a log is slow to import, and most requests need none
+
+    return explain_denial(cluster, faculty_id, request, response)
+
+
+def _exit_code(response: Res) -> int:
+    """Return the exit status for a result. UNAVAILABLE counts as a refusal if retrying does not help."""
+    return REFUSED if response.code in NOT_RETRIED else EXIT_CODES.get(response.status, REFUSED)
+
+
+def _retry_command(request: ProgramRequest, faculty_term: str, faculty_id: int, cluster_flags: str) -> str:
+    """Return the command line that retries a request. It names the term, since the faculty's default may change."""
+    return pasteable_command(
+        "request",
+        (request.program, request.classrooms, request.labs),
+        cluster_flags,
+        f"--faculty {faculty_id}",
+        pasteable_option("--transaction-id", request.transaction_id),
+        pasteable_option("--term", faculty_term if request.term is None else request.term),
+        "--partial" if request.partial else "",
+        *_requirement_options(request.fit),
+    )
+
+
+def _requirement_options(requirements: Requirements | None) -> Iterator[str]:
+    requirements = requirements or ANY
+    yield f"--seats {requirements.seats}" if requirements.seats else ""
+    yield from (pasteable_option("--need", label) for label in requirements.needs)
+    yield from (pasteable_option("--prefer", label) for label in requirements.wishes)
+    times_text = ", ".join(map(dated_span_text, requirements.dates)) or ", ".join(hour_texts(requirements.hours))
+    yield pasteable_option("--when", times_text) if times_text else ""
+    yield f"--weeks {','.join(week_texts(requirements.weeks))}" if requirements.weeks else ""
+    yield f"--from {requirements.first}" if requirements.first else ""
+    yield f"--until {requirements.last}" if requirements.last else ""
+    yield "--whole-term" if requirements.since == WHOLE_TERM else ""
+    yield pasteable_option("--group", requirements.group) if requirements.group else ""
+    yield from (pasteable_option("--detail", f"{name}={text}") for name, text in requirements.details)
+
+
+def _result_lines(
+    response: Res, elapsed_ms: float, retry_command: str, cluster_flags: str, dates: str = ""
+) -> Iterator[str]:
+    """Yield the lines of a result. Print them in one write: a reader such as `head` may exit after the first."""
+    reason = f": {printable_text(response.reason)}" if response.reason else ""
+    code = f" ({response.code})" if response.code else ""
+    yield f"{response.status}{code} in {elapsed_ms} ms{reason}"
+    yield f"transaction  {printable_text(response.transaction_id)}"
+    for title, rooms in (
+        ("classrooms", response.classrooms),
+        ("labs", response.labs),
+        ("mobile labs", response.mobile),
+    ):
+        if rooms:
+            yield f"{title:<12} {len(rooms)}: {room_list(rooms)}"
+    if response.now is not None:
+        yield f"now          {len(response.now)}: {room_list(response.now)}"
+    if dates:
+        yield f"dates        {dates}"
+    if response.receipt is not None:
+        yield format_receipt(response.receipt)
+    if response.status == UNKNOWN:
+        yield f"The request may have been processed. Retry with the same id:\n  {retry_command}"
+    if response.code == NOT_REACHED:
+        yield from unreachable_cluster_advice(cluster_flags)
+    if response.code == NOT_LET_IN:
+        yield "Allow this public key on the faculty's machine (aulario keys allow). To find the key file, run:"
+        yield f"  aulario keys list {cluster_flags}"

@@ -1,0 +1,315 @@
+"""`aulario room move`, `swap`, `close`, `reopen` and `undo`: correct the allocations of an open term."""
+
+from __future__ import annotations
+
+import sys
+import uuid
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+import click
+
+from nodes.rooms.principals import Principal
+from ops.rooms.correction_submission import (
+    ENGLISH,
+    CorrectionDraft,
+    SubmissionOptions,
+    build_draft_from_log,
+    dry_run_on_local_log,
+    dry_run_option,
+    retry_options,
+    submit_correction,
+)
+from ops.rooms.operator_requests import as_option
+from ops.rooms.options.correction_scope import ScopeOptions, option_group, scope_options
+from ops.rooms.options.meeting_times import parse_hours_option
+from ops.services.correction_scope import InvalidCorrection
+from ops.services.corrections import CorrectionBuilder
+from ops.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.logged_settings import current_configuration
+from ops.terminal.exit_codes import REFUSED, CommandExit
+from ops.terminal.options import (
+    NAME,
+    ClusterOptions,
+    cluster_options,
+    pasteable_command,
+    pasteable_option,
+    require_valid_name,
+)
+from ops.terminal.output import JSON, TABLE, format_count, output_option, printable_text
+from ops.terminal.wrapping import echo
+from ops.text.effects import effects_in_words
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
+
+
+class _CorrectionOptions(NamedTuple):
+    """The options shared by all correction commands."""
+
+    reason: str
+    transaction_id: str | None
+    is_dry_run: bool
+    principal: Principal
+    cluster: ClusterOptions
+    output: str
+
+    @property
+    def submission_options(self) -> SubmissionOptions:
+        return SubmissionOptions(self.principal, self.cluster, self.output, self.is_dry_run)
+
+    def empty_correction(self, term: str) -> CorrectPlacements:
+        """Return a correction without changes. Raise click.UsageError if the reason is invalid."""
+        require_valid_name("--reason", self.reason)
+        return CorrectPlacements(self.transaction_id or str(uuid.uuid4()), term, str(self.principal), self.reason)
+
+
+_correction = option_group(
+    "options",
+    _CorrectionOptions,
+    click.option("--reason", type=NAME, required=True, help="The reason, which is recorded in the log."),
+    click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier correction with this id."),
+    dry_run_option,
+    as_option,
+    cluster_options,
+    output_option(TABLE, JSON),
+)
+_term = click.option("--term", type=NAME, help="The term (default: the current one).")
+_allow_unplaced = click.option(
+    "--allow-unplaced", is_flag=True, help="Proceed even if some meetings find no other room."
+)
+
+
+@click.command()
+@click.argument("room", type=NAME)
+@click.argument("to", metavar="[OTHER]", type=NAME, required=False)
+@click.option("--when", metavar="HOURS", help="Move only the sections that meet at these hours, such as 'Tu 10-12'.")
+@_allow_unplaced
+@_term
+@scope_options
+@_correction
+def move(
+    room: str,
+    to: str | None,
+    when: str | None,
+    allow_unplaced: bool,
+    term: str | None,
+    limits: ScopeOptions,
+    options: _CorrectionOptions,
+) -> None:
+    """Move every allocation in ROOM to the room OTHER.
+
+    Without OTHER, each allocation gets a room that meets its requirements or, if it stated none, has at least as many
+    seats. --when selects sections and moves all their meetings; --during moves only the meetings at those hours.
+
+    In a running term, this and the other corrections apply from today.
+
+    \b
+    Examples:
+      aulario room move B-201 A-101 --reason "wheelchair"
+      aulario room move B-201 --reason "the projector is broken"
+      aulario room move B-201 A-101 --when "Tu 10-12" --reason "wheelchair"
+      aulario room move B-201 --on 2026-10-13 --during "Tu 10-12" --reason "guest lecture"
+    """
+    if allow_unplaced and to is not None:
+        raise click.UsageError("--allow-unplaced cannot be combined with OTHER")
+    rooms, hours = (room,) if to is None else (room, to), parse_hours_option(when)
+    flags = "" if when is None else pasteable_option("--when", when), "--allow-unplaced" if allow_unplaced else ""
+
+    def build_move(builder: CorrectionBuilder) -> CorrectPlacements:
+        return builder.move(room, to, hours)._replace(allow_unplaced=allow_unplaced)
+
+    submit_correction(
+        _draft_room_correction("room move", rooms, term, limits, options, build_move, flags), options.submission_options
+    )
+
+
+@click.command()
+@click.argument("room", type=NAME)
+@click.argument("other", type=NAME)
+@_term
+@scope_options
+@_correction
+def swap(room: str, other: str, term: str | None, limits: ScopeOptions, options: _CorrectionOptions) -> None:
+    """Swap the allocations of ROOM and OTHER.
+
+    \b
+    Examples:
+      aulario room swap B-201 A-101 --reason "closer to the lab"
+      aulario room swap B-201 A-101 --during "Mo 12-13" --reason "needs the piano"
+    """
+    submit_correction(
+        _draft_room_correction(
+            "room swap", (room, other), term, limits, options, lambda builder: builder.swap(room, other)
+        ),
+        options.submission_options,
+    )
+
+
+@click.command()
+@click.argument("rooms", metavar="ROOM...", type=NAME, nargs=-1, required=True)
+@click.option("--move", "moves_occupants", is_flag=True, help="Move the rooms' allocations to other rooms.")
+@_allow_unplaced
+@_term
+@scope_options
+@_correction
+def close(
+    rooms: tuple[str, ...],
+    moves_occupants: bool,
+    allow_unplaced: bool,
+    term: str | None,
+    limits: ScopeOptions,
+    options: _CorrectionOptions,
+) -> None:
+    """Close each ROOM, so that it cannot be allocated: on some dates, or until it is reopened.
+
+    Rooms in use require --move. Either all their allocations are moved, or nothing changes. With --allow-unplaced,
+    the meetings for which no room is free are left without one.
+
+    \b
+    Examples:
+      aulario room close B-201 B-202 --move --reason "flood"
+      aulario room close B-201 --from 2026-10-12 --until 2026-10-23 --move --reason "painting"
+    """
+    if allow_unplaced and not moves_occupants:
+        raise click.UsageError("--allow-unplaced requires --move")
+    flags = "--move" if moves_occupants else "", "--allow-unplaced" if allow_unplaced else ""
+
+    def build_closure(builder: CorrectionBuilder) -> CorrectPlacements:
+        return builder.close(rooms, move=moves_occupants)._replace(allow_unplaced=allow_unplaced)
+
+    during = "" if limits.during is None else pasteable_option("--during", limits.during)
+    submit_correction(
+        _draft_room_correction("room close", rooms, term, limits, options, build_closure, flags)._replace(
+            during=during
+        ),
+        options.submission_options,
+    )
+
+
+@click.command()
+@click.argument("rooms", metavar="ROOM...", type=NAME, nargs=-1, required=True)
+@click.option(
+    "--return/--no-return",
+    "returns",
+    default=None,
+    help="Move the sections that the closure displaced back, or leave them.",
+)
+@_term
+@scope_options
+@_correction
+def reopen(
+    rooms: tuple[str, ...], returns: bool | None, term: str | None, limits: ScopeOptions, options: _CorrectionOptions
+) -> None:
+    """Reopen each closed ROOM, so that it can be allocated again.
+
+    If the closure displaced sections, you are asked whether they return. Without a terminal they stay where they are,
+    unless you pass --return.
+
+    \b
+    Examples:
+      aulario room reopen B-201 --reason "dry"
+      aulario room reopen B-201 --from 2026-10-19 --until 2026-10-23 --return --reason finished
+    """
+
+    def build_reopening(builder: CorrectionBuilder) -> CorrectPlacements:
+        return builder.reopen(rooms)._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
+
+    draft = _draft_room_correction("room reopen", rooms, term, limits, options, build_reopening)
+    if returns is None:
+        returns = _prompt_to_move_sections_back(draft, options.cluster)
+    if returns:
+        draft = draft._replace(again=draft.again.replace("room reopen", "room reopen --return", 1))
+    else:
+        assert isinstance(draft.command, CorrectPlacements)
+        draft = draft._replace(command=draft.command._replace(changes=()))
+    submit_correction(draft, options.submission_options)
+
+
+def _prompt_to_move_sections_back(draft: CorrectionDraft, cluster: ClusterOptions) -> bool:
+    has_returns = isinstance(draft.command, CorrectPlacements) and bool(draft.command.changes)
+    displacement_effects = dry_run_on_local_log(cluster, draft.command).effects if has_returns else ()
+    if not displacement_effects:
+        return False
+    sections = format_count(len(displacement_effects), "displaced section")
+    if not sys.stdin.isatty():
+        echo(f"note: {sections} will not move back, because --return was not given", err=True)
+        return False
+    for section in displacement_effects:
+        echo(printable_text(f"{section.name}: {'; '.join(effects_in_words(section, ENGLISH))}"), err=True)
+    return click.confirm(f"Move {sections} back?", default=True, err=True)
+
+
+@click.command()
+@click.argument("seq", type=click.IntRange(1), required=False)
+@_correction
+def undo(seq: int | None, options: _CorrectionOptions) -> None:
+    """Reverse the correction that is event SEQ of the log (default: your last correction).
+
+    The reversal covers the same dates, even if some are over. It is a new correction, so it can be undone too. It is
+    refused if a later change conflicts with it.
+
+    \b
+    Examples:
+      aulario room undo --reason "wrong room"
+      aulario room undo 1532 --reason "painting postponed"
+    """
+    base = options.empty_correction(options.cluster.load_configuration().term)
+
+    def build_undo_draft(history: RequestHistory) -> CorrectionDraft:
+        undone_seq = seq or last_correction(history, base.actor)
+        if undone_seq is None:
+            raise CommandExit(f"{base.actor} has made no correction; give the SEQ of the one to undo", REFUSED)
+        reason = pasteable_option("--reason", options.reason)
+        retry_command = pasteable_command(
+            "room undo", (undone_seq,), reason, *retry_options(base, options.submission_options)
+        )
+        try:
+            command = inverse_of(history, undone_seq, base.transaction_id, base.actor, base.reason)
+        except UndoRefused as refusal:
+            return CorrectionDraft.from_history(history, base, retry_command, str(refusal))
+        note = history.event_summary(undone_seq)
+        assert note is not None, "a correction is stored as a note"
+        echo(printable_text(f"undoing event {undone_seq} of {note.actor}: {dict(note.body)['reason']}"), err=True)
+        return CorrectionDraft.from_history(history, command, retry_command)
+
+    submit_correction(
+        build_draft_from_log(options.cluster, build_undo_draft, is_retry=_is_retry(options)), options.submission_options
+    )
+
+
+def _is_retry(options: _CorrectionOptions) -> bool:
+    return options.transaction_id is not None and not options.is_dry_run
+
+
+def _draft_room_correction(
+    verb: str,
+    rooms: Sequence[str],
+    term: str | None,
+    limits: ScopeOptions,
+    options: _CorrectionOptions,
+    build_command: Callable[[CorrectionBuilder], CorrectPlacements],
+    flags: Sequence[str] = (),
+) -> CorrectionDraft:
+    """Build a correction of some rooms. Raise click.UsageError or CommandExit."""
+    config, scope = current_configuration(options.cluster), limits.to_scope()
+    base = options.empty_correction(config.current_term if term is None else term)
+    retry_command = pasteable_command(
+        verb,
+        rooms,
+        *flags,
+        *limits.retry_options(),
+        pasteable_option("--reason", options.reason),
+        pasteable_option("--term", base.term),
+        *retry_options(base, options.submission_options),
+    )
+
+    def build_draft(history: RequestHistory) -> CorrectionDraft:
+        try:
+            return CorrectionDraft.from_history(
+                history, build_command(CorrectionBuilder(history, base, scope)), retry_command
+            )
+        except InvalidCorrection as error:
+            return CorrectionDraft.from_history(history, base, retry_command, error.text(ENGLISH))
+
+    return build_draft_from_log(options.cluster, build_draft, is_retry=_is_retry(options))

@@ -1,0 +1,1 @@
+"""Commands that import a list of requests and undo an import."""

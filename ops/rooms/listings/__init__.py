@@ -1,0 +1,1 @@
+"""Commands that list a term's allocations, now or at an earlier event."""

@@ -1,0 +1,247 @@
+"""`aulario replay`: rebuild the state from the first event, and show it or the difference between two points."""
+
+from __future__ import annotations
+
+import gc
+import sys
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import click
+
+from es.codec import Batch
+from es.errors import LogDamaged
+from es.log.snapshot import state_digest
+from es.replication.events import APPLICATION as KERNEL
+from es.replication.log_invariants import BrokenRule
+from ops.log.backup_directory import check_backup_is_complete
+from ops.log.log_point import LOG_POINT, LogPoint, at_option
+from ops.log.most_recent_log import LogSource, format_log_position, log_options, select_log_source
+from ops.log.reader import last_seq_to_read, open_log_readonly, read_batches_until
+from ops.log.subprocess_reader import SubprocessIterator, iterate_in_child_process
+from ops.rooms.listings.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
+from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_options
+from ops.terminal.abbreviations import short_hash
+from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
+from ops.terminal.options import ClusterOptions
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, format_count, output_option, printable_text
+from ops.terminal.progress import progress_reporter
+from ops.terminal.wrapping import echo
+from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
+from projections.rooms.events import NAME as ROOMS
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.replay import BatchVerifier, PartialReplay, Verdict, VerifiedReplay
+
+CHUNK_EVENTS: Final = 1_000
+
+SLOW_S: Final = 3.0
+"""A full replay that takes longer than this mentions --quick."""
+
+
+class RebuiltState(NamedTuple):
+    """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
+
+    history: RequestHistory
+    verified: str
+    """A sentence that says what was verified."""
+    since_seq: int | None
+    uncommitted: int
+    has_skipped_changes: bool
+
+
+@click.command()
+@log_options
+@at_option
+@click.option(
+    "--since",
+    type=LOG_POINT,
+    help="Show what changed after this event, or from the start of this day, minute or second.",
+)
+@click.option("--quick", is_flag=True, help="Check the rules only in the terms shown and those that overlap them.")
+@add_filter_options
+@output_option(TABLE, JSON, CSV, XLSX)
+def replay(
+    cluster: ClusterOptions,
+    at: LogPoint | None,
+    since: LogPoint | None,
+    quick: bool,
+    selected: AllocationFilter,
+    output: str,
+) -> None:
+    """Rebuild the state from the first event, verifying the hash chain and the allocation rules, and show the
+    allocations as `aulario allocations` does.
+
+    DATA_DIR is a server's data directory, a read-only copy of one, or a backup; no keys or configuration are needed.
+    The last event read and the state digest go to stderr. Snapshots are ignored.
+
+    With --since, show the allocations that were added, moved, amended, renamed, released or closed between the two
+    points, with their rooms and dates before and after. With --all, show every step instead of the net change.
+
+    With --quick, verify the whole hash chain, but skip the requests of other terms. That gives no state digest.
+
+    Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset. A time after the end
+    of a backup or a copy gets a warning.
+
+    Exit status 4 if the log is damaged or an event breaks a rule; the message names the event.
+
+    \b
+    Examples:
+      aulario replay --dir cluster
+      aulario replay /backups/aulario --at "2026-08-03 14:30"
+      aulario replay cluster/server-b --since 120 --at 180 -o json
+    """
+
+    def replay_and_print() -> Iterator[int]:
+        """Replay and print in the child process, which saves sending the whole history to its parent."""
+        started_s = time.monotonic()
+        history, verified, since_seq, uncommitted, has_skipped_changes = yield from _replay_and_verify(
+            source, at, since, selected if quick else None
+        )
+        selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
+        echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
+        if at is not None:
+            source.warn_if_beyond_end(at)
+        else:
+            source.warn_if_beyond_end(since, start=True)
+        if uncommitted:
+            click.echo(
+                f"{format_count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True
+            )
+        click.echo(verified, err=True)
+        has_closed_terms = any(term.closed_seq is not None for term in history.terms.values())
+        if not quick and has_closed_terms and time.monotonic() - started_s > SLOW_S:
+            echo("note: --quick is faster, because it checks only the terms that it shows", err=True)
+        first_day = selected.first_day_to_show(history, at)
+        if since_seq is None:
+            print_allocations(history, selected, output, first_day, has_skipped_changes=has_skipped_changes)
+        else:
+            start = (
+                f"after {format_log_position(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
+            )
+            click.echo(f"changes {start}", err=True)
+            changes = list(selected.select_changes(history, since_seq, first_day))
+            print_changes(history, changes, output)
+            if not changes:  # an allocation that began and was closed in the period is no net change
+                steps = selected._replace(include_ended=True).select_changes(history, since_seq, first_day)
+                print_notes_on_closed_terms(history, (step.allocation for step in steps))
+        sys.stdout.flush()
+
+    with select_log_source(cluster) as source:
+        verified_seq = 0
+        try:
+            for seq in iterate_in_child_process(source.data_dir, replay_and_print):
+                verified_seq = seq
+        except LogDamaged as error:
+            if not verified_seq:
+                raise
+            raise LogDamaged(f"{error}; events up to seq {verified_seq} are intact (--at {verified_seq})") from None
+
+
+def _replay_and_verify(
+    source: LogSource, log_point: LogPoint | None, since_point: LogPoint | None, quick_filter: AllocationFilter | None
+) -> Generator[int, None, RebuiltState]:
+    """Replay and verify the log, regularly yielding the sequence number of the last verified event.
+
+    With `quick_filter`, check only the terms that it shows. A damaged file can kill this process, and the parent then
+    reports how far the log is intact.
+    """
+    gc.disable()  # the state only grows, so collections would rescan it for nothing
+    with open_log_readonly(source.data_dir) as log:
+        check_backup_is_complete(source.data_dir, log)
+        commit_seq, end_seq = last_seq_to_read(log, source.held), last_seq_to_read(log, source.held, log_point)
+        since_seq = None if since_point is None else since_point.resolve_seq(log, commit_seq, start=True)
+        if since_seq is not None and since_seq > end_seq:
+            raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
+        uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
+    if quick_filter is None:
+        history, verified = yield from _replay_all_terms(source, end_seq)
+        has_skipped_changes = False
+    else:
+        replayed, verified = yield from _replay_shown_terms(source, end_seq, since_seq, quick_filter)
+        history, has_skipped_changes = replayed.history, replayed.has_skipped_changes
+    return RebuiltState(history, verified, since_seq, uncommitted, has_skipped_changes)
+
+
+def _replay_all_terms(source: LogSource, end_seq: int) -> Generator[int, None, tuple[RequestHistory, str]]:
+    """Apply each chunk of the log once a child process, which runs ahead, has verified it."""
+    # An open LMDB environment must not cross a fork. Committed events never change, so both processes read the same.
+    with closing(SubprocessIterator(source.data_dir, partial(_verify_chunks, source.data_dir, end_seq))) as verdicts:
+        replayed = VerifiedReplay()
+        yield from _apply_chunks(
+            source, end_seq, replayed.history, lambda batches: replayed.apply_verified(batches, next(verdicts))
+        )
+    digest = short_hash(state_digest(replayed.state).hex(), err=True)
+    return replayed.history, f"hash chain and rules verified; state digest {digest}"
+
+
+def _replay_shown_terms(
+    source: LogSource, end_seq: int, since_seq: int | None, selected: AllocationFilter
+) -> Generator[int, None, tuple[PartialReplay, str]]:
+    """Find the terms concerned, and replay the log without the requests of the others."""
+    with open_log_readonly(source.data_dir) as log:
+        terms = outline_terms(log.find_batches_containing(TERM_EVENT_PREFIX, end_seq), end_seq)
+    if selected.term is not None:
+        shown = [term for term in terms if term.name == selected.term]
+    elif selected.include_ended and since_seq is None:
+        shown = terms
+    else:
+        start_seq = end_seq if since_seq is None else since_seq
+        shown = [term for term in terms if term.closed_seq is None or term.closed_seq > start_seq]
+    # Terms with overlapping dates share their rooms, so a listing may mention the other term.
+    checked = [term for term in terms if term in shown or any(map(term.overlaps, shown))]
+    replayed = PartialReplay({term.number for term in terms if term not in checked})
+    yield from _apply_chunks(source, end_seq, replayed.history, replayed.apply)
+    names = ", ".join(printable_text(term.name) for term in checked) or "none"
+    scope = f"{len(checked)} of {format_count(len(terms), 'term')} ({names})"
+    return replayed, f"hash chain verified; rules verified in {scope}; no state digest"
+
+
+def _apply_chunks(
+    source: LogSource, end_seq: int, history: RequestHistory, apply: Callable[[Sequence[Batch]], BrokenRule | None]
+) -> Iterator[int]:
+    """Pass the log to `apply`, which updates `history`, and yield the last event of each chunk."""
+    with open_log_readonly(source.data_dir) as log, progress_reporter("replaying events") as report:
+        for batches in _group_into_chunks(read_batches_until(log, 1, end_seq)):
+            if not history.terms:
+                _require_rooms_log(source, batches)
+            if violation := apply(batches):
+                location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
+                raise CommandExit(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
+            report(history.seq, end_seq)
+            yield history.seq
+
+
+def _verify_chunks(data_dir: Path, end_seq: int) -> Iterator[Verdict]:
+    """Yield the verdict on each chunk of the log, up to the first violation."""
+    verifier = BatchVerifier()
+    with open_log_readonly(data_dir) as log:
+        for batches in _group_into_chunks(read_batches_until(log, 1, end_seq)):
+            verdict = verifier.verify(batches)
+            yield verdict
+            if verdict.violation is not None:
+                return
+
+
+def _group_into_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
+    """Group batches into chunks of about CHUNK_EVENTS events. The batches before any damage are still yielded."""
+    chunk: list[Batch] = []
+    try:
+        for batch in batches:
+            chunk.append(batch)
+            if batch.last_seq - chunk[0].first_seq >= CHUNK_EVENTS:
+                yield chunk
+                chunk = []
+    except LogDamaged:
+        yield chunk
+        raise
+    yield chunk
+
+
+def _require_rooms_log(source: LogSource, batches: Iterable[Batch]) -> None:
+    if applications := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
+        problem = f"{source.data_dir} holds a log of the application {min(applications)!r}, not of rooms"
+        raise CommandExit(f"{problem}; verify it with aulario audit check", USAGE)

@@ -1,0 +1,1 @@
+"""The `aulario term` commands, and the first term of a new cluster."""

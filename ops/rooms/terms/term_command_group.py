@@ -1,0 +1,30 @@
+"""The `aulario term` command group."""
+
+from __future__ import annotations
+
+import click
+
+from ops.terminal.lazy_group import LazyGroup
+
+
+@click.group(
+    cls=LazyGroup,
+    lazy={
+        "close": "ops.rooms.terms.term_close:close",
+        "dates": "ops.rooms.terms.term_dates:term_dates",
+        "list": "ops.rooms.listings.allocations:list_terms",
+        "open": "ops.rooms.terms.term_open:open_term",
+        "use": "ops.rooms.terms.term_use:use",
+    },
+)
+def term() -> None:
+    """List terms, open a term with a room file, set its dates, make it the current one, or close a finished term.
+
+    \b
+    Examples:
+      aulario term open 2026-1 --rooms rooms.xlsx --dir cluster
+      aulario term dates 2026-1 2026-01-19 2026-05-29 --dir cluster
+      aulario term use 2026-1 --dir cluster
+      aulario term list --dir cluster
+      aulario term close 2025-2 --dir cluster
+    """

@@ -1,0 +1,1 @@
+"""Select sections and write them as calendar files."""

@@ -1,0 +1,168 @@
+"""Write sections as an iCalendar file (RFC 5545).
+
+Importing `icalendar` takes a tenth of a second, so import this module only when a calendar is needed.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from datetime import UTC, date, datetime, time, timedelta
+from functools import cache
+from typing import Any, Final
+
+from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes, vInt, vRecur, vText
+from icalendar.parser import Contentline
+
+from ops.services.calendars.calendar_events import CalendarEvent, build_dated_events, build_weekly_events
+from ops.services.calendars.calendar_sections import TermSections
+from ops.terminal.output import printable_text
+from ops.terminal.time_zone import local_interval
+from projections.rooms.domain.meeting_times import DAYS
+
+_DAY: Final = timedelta(days=1)
+_LINE_BYTES_MAX: Final = 75
+_PLAIN_UID: Final = re.compile(rf"[A-Za-z0-9-]{{1,{_LINE_BYTES_MAX - len('UID:')}}}")
+_END: Final = b"END:VCALENDAR\r\n"
+
+
+def render_dated_calendar(terms: Iterable[TermSections]) -> bytes:
+    """Return a calendar with one event for each meeting date.
+
+    Times are in UTC, because some applications read times without a zone as UTC.
+    """
+    return _render_icalendar(_EventWriter(in_utc=True).write(_all_dated_events(terms)))
+
+
+def render_feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
+    """Return `render_dated_calendar` for a subscription with the title `name`.
+
+    It omits cancelled events: a subscription drops what is missing, and some applications show them as ordinary ones.
+    """
+    events = (event for event in _all_dated_events(terms) if not event.is_cancelled)
+    return _render_icalendar(_EventWriter(in_utc=True).write(events), name)
+
+
+def _all_dated_events(terms: Iterable[TermSections]) -> Iterator[CalendarEvent]:
+    for term in terms:
+        for section in term.sections:
+            yield from build_dated_events(term, section)
+
+
+def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes:
+    """Return a calendar with weekly events from `first` to `last`. Raises InvalidDates.
+
+    Times have no zone, so daylight saving changes do not shift a series.
+    """
+    events = (event for section in term.sections for event in build_weekly_events(term, section, first, last))
+    return _render_icalendar(_EventWriter(in_utc=False).write(events))
+
+
+def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes:
+    calendar, content = Calendar(), list(events)
+    calendar.add("version", "2.0")
+    calendar.add("prodid", "-//Aulario//Aulario//EN")
+    if name is not None:
+        calendar.add("x-wr-calname", vText(printable_text(name)))
+    if not content:
+        calendar.add_component(
+            _utc_timezone_component()
+        )  # RFC 5545 requires a component, and users do not see this one
+    header: bytes = calendar.to_ical().removesuffix(_END)
+    return b"".join((header, *content, _END))
+
+
+def _utc_timezone_component() -> Timezone:
+    zone, standard = Timezone(), TimezoneStandard()
+    zone.add("tzid", "UTC")
+    standard.add("dtstart", datetime.combine(date(1970, 1, 1), time()))
+    standard.add("tzoffsetfrom", timedelta())
+    standard.add("tzoffsetto", timedelta())
+    zone.add_component(standard)
+    return zone
+
+
+class _Rule(vRecur):
+    """A recurrence rule whose parts are in the order that earlier releases wrote."""
+
+    canonical_order = ("FREQ", "BYDAY", "UNTIL")  # type: ignore[assignment]
+
+
+class _EventWriter:
+    """Serialize events property by property.
+
+    Most properties repeat, so each is serialized once. `icalendar.Event` would take seconds for a large building.
+    """
+
+    def __init__(self, in_utc: bool) -> None:
+        self._uses_utc = in_utc
+        self._cached_text_property = cache(_encode_text_property)
+        self._cached_version_properties = cache(_encode_version_properties)
+        self._cached_time_properties = cache(self._encode_time_properties)
+
+    def write(self, events: Iterable[CalendarEvent]) -> Iterator[bytes]:
+        return (b"".join(self._event_lines(event)) for event in events)
+
+    def _event_lines(self, event: CalendarEvent) -> Iterator[bytes]:
+        yield self._cached_text_property("BEGIN", "VEVENT")
+        yield _encode_uid_property(event.uid)
+        yield self._cached_version_properties(event.stamp.changed_us // 1_000_000, event.stamp.sequence)
+        yield self._cached_text_property("SUMMARY", event.summary)
+        rule = event.recurrence
+        if rule is None:
+            yield self._cached_time_properties(event.day, event.day, event.time)
+        elif (
+            event.time is None
+            and not rule.excluded
+            and len(rule.weekdays) == min(len(DAYS), (rule.until - event.day).days + 1)
+        ):
+            yield self._cached_time_properties(event.day, rule.until, None)  # every day in a row is one long event
+        else:
+            yield self._cached_time_properties(event.day, event.day, event.time)
+            end_time = rule.until if event.time is None else datetime.combine(rule.until, time(23, 59, 59))
+            yield _encode_property(
+                "RRULE", _Rule(freq="WEEKLY", byday=[DAYS[day] for day in rule.weekdays], until=end_time)
+            )
+            if rule.excluded:
+                starts = [
+                    day if event.time is None else self._meeting_interval(day, event.time)[0] for day in rule.excluded
+                ]
+                yield _encode_property("EXDATE", vDDDLists(starts))
+        if event.rooms:
+            yield self._cached_text_property("LOCATION", ", ".join(event.rooms))
+        if event.is_cancelled:
+            yield self._cached_text_property("STATUS", "CANCELLED")
+        yield self._cached_text_property("END", "VEVENT")
+
+    def _encode_time_properties(self, first: date, last: date, minutes: tuple[int, int] | None) -> bytes:
+        start, end = (first, last + _DAY) if minutes is None else self._meeting_interval(first, minutes)
+        return _encode_property("DTSTART", vDDDTypes(start)) + _encode_property("DTEND", vDDDTypes(end))
+
+    def _meeting_interval(self, day: date, minutes: tuple[int, int]) -> tuple[datetime, datetime]:
+        if self._uses_utc:
+            start, end = local_interval(day, *minutes)
+            return start.astimezone(UTC), end.astimezone(UTC)
+        midnight = datetime.combine(day, time())
+        return midnight + timedelta(minutes=minutes[0]), midnight + timedelta(minutes=minutes[1])
+
+
+def _encode_version_properties(changed_s: int, sequence: int) -> bytes:
+    changed_at = datetime.fromtimestamp(changed_s, UTC)
+    return _encode_property("DTSTAMP", vDDDTypes(changed_at)) + _encode_property("SEQUENCE", vInt(sequence))
+
+
+def _encode_uid_property(uid: str) -> bytes:
+    # Every event has its own UID, so this line would take half of the time. Most need no escaping or folding.
+    return f"UID:{uid}\r\n".encode() if _PLAIN_UID.fullmatch(uid) else _encode_text_property("UID", uid)
+
+
+def _encode_text_property(name: str, text: str) -> bytes:
+    return _encode_property(name, vText(printable_text(text)))
+
+
+def _encode_property(name: str, value: Any) -> bytes:
+    line = Contentline.from_parts(name, value.params, value)
+    encoded_bytes: bytes = line.encode()
+    if len(encoded_bytes) > _LINE_BYTES_MAX:  # folding is slow even if it changes nothing
+        encoded_bytes = line.to_ical()
+    return encoded_bytes + b"\r\n"

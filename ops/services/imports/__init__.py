@@ -1,0 +1,1 @@
+"""Preview, send and undo the import of a list of requests."""

@@ -1,0 +1,553 @@
+"""Submit the requests of an import in the steps of its preview, so that each gets the rooms shown there.
+
+Changed rows amend their requests. Where that is impossible, the new rooms are requested before the old are released.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable, Sequence, Set
+from functools import cache
+from itertools import groupby
+from typing import Final, NamedTuple
+from uuid import uuid4
+
+from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig
+from nodes.keys.secret_keys import has_secret
+from nodes.rooms import principals
+from nodes.rooms.clients import concurrent_requests
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
+from nodes.rooms.clients.ordered_requests import ask_in_order
+from nodes.rooms.clients.program_client import NOT_LET_IN
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
+from nodes.rooms.wire.older_releases import ignored_fields
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
+from nodes.transport.curve import security_of
+from nodes.transport.sockets import Context, SocketSecurity, context
+from ops.services.imports.direct_requests import send_in_order
+from ops.services.imports.preview_mismatches import PreviewMismatch
+from ops.services.sender import Sender
+from ops.services.server_requests import ask_primary, exit_status_of, is_unanswered, with_attribution
+from ops.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, were_hours_ignored
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.options import ClusterOptions
+from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
+from ops.text.room_ranges import abbreviate_room_ids
+from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
+from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
+from projections.rooms.directory.events import ImportStarted
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
+from projections.rooms.planning.preview import (
+    ImportedRequest,
+    ImportOptions,
+    ListPreview,
+    PreviewMove,
+)
+from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.term_bookings import SupersededAllocation
+
+AT_ONCE_MAX: Final = 50
+"""The maximum number of requests in flight: enough to keep a cluster busy without being rate-limited."""
+
+SILENT_MAX: Final = 8
+"""Stop sending after this many consecutive requests without a definite result."""
+
+
+class ImportTarget(NamedTuple):
+    """The cluster and academic term to which imported requests are sent, and their `since` if they have no preview."""
+
+    config: ClusterConfig
+    cluster: ClusterOptions
+    asked_term: str | None
+    since: str = ""
+    sender: Sender = Sender()
+
+    @property
+    def term(self) -> str:
+        """The requested term, or else the current one."""
+        return self.config.current_term if self.asked_term is None else self.asked_term
+
+
+class ImportRefused(CommandExit):
+    """The primary accepts nothing more of an import: a later one superseded it, or its sender lost access."""
+
+    def __init__(self, response: Res) -> None:
+        self.response = response
+        reason = "a later import for this term has replaced this one; check its results before sending this list again"
+        super().__init__(reason if response.code == SUPERSEDED else response.reason or response.status, REFUSED)
+
+
+def describe_result(result: Result | Res) -> str:
+    """Describe a result: its rooms if it was accepted, otherwise its status and reason."""
+    if result.status == ACCEPTED:
+        return abbreviate_room_ids(current_rooms(result)) or "no room any more"
+    return f"{result.status}: {result.reason}" if result.reason else result.status
+
+
+def current_rooms(result: Result | Res) -> Sequence[str]:
+    """Return a request's current rooms, including corrections."""
+    return (*result.classrooms, *result.mobile, *result.labs) if result.now is None else result.now
+
+
+class BulkSubmission:
+    """Submit the requests of an import in the steps of its preview, and collect their results.
+
+    Without a preview, the requests are sent in file order. A result that differs from the preview is added to
+    `mismatches`; with `pauses_on_mismatch`, submission then pauses until `send` is called again. `operator` is the
+    identity that moves, amends and releases; without one, each faculty amends and releases its own requests.
+    """
+
+    def __init__(
+        self,
+        requests: Sequence[ImportedRequest],
+        target: ImportTarget,
+        preview: ListPreview | None,
+        *,
+        pauses_on_mismatch: bool = True,
+        operator: Principal | None = None,
+        progress: Callable[[int], None] = lambda _done: None,
+    ) -> None:
+        self._import_target, self.pauses_on_mismatch, self._operator_principal, self._on_progress = (
+            target,
+            pauses_on_mismatch,
+            operator,
+            progress,
+        )
+        self._credentials_for_faculty: Callable[[int], SocketSecurity] = cache(
+            lambda faculty_id: security_of(target.config, principals.program(faculty_id))
+        )
+        self._sender = target.sender
+        self.import_id = ""
+        """The id that the import's events share. It is empty until `start` has logged it."""
+        self._unanswered_count = 0
+        self._change_receipts: list[Receipt | None] = []
+        self._faculties_supporting_hours: set[int] = set()
+        self.takes_whole_week = False
+        """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
+        self.mismatches: list[PreviewMismatch] = []
+        """The results of the latest call of `send` that differ from the preview."""
+        self.ignored_notes: dict[str, str] = {}
+        """What an older faculty or server ignored, by transaction id."""
+        self.results: dict[str, Res] = {}
+        self.moved: list[PreviewMove] = []
+        self.amended: set[str] = set()
+        """The transaction ids of the requests that have been amended."""
+        self.amendment_seqs: list[int] = []
+        """The events that amended them."""
+        self.withdrawn: set[str] = set()
+        """The transaction ids of the missing rows that have been released or dismissed."""
+        self.moves_refused: str | None = None
+        """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
+        self.is_halted = False
+        """True if submission stopped early for a reason other than a signal."""
+        self._request_batches: Sequence[Sequence[ImportedRequest]]
+        self.adopt_preview(preview or ListPreview((), ImportOptions(), ()))
+        if preview is None:
+            self._effective_date = target.since
+            self._requests, self._request_batches = (
+                {request.transaction_id: request for request in requests},
+                [requests],
+            )
+            self.total = len(requests)
+
+    def adopt_preview(self, preview: ListPreview) -> None:
+        """Send the remaining requests as in this preview, which must cover the whole import."""
+        rows, self.preview = preview.rows, preview
+        self._request_batches = [  # the rows of a cross-listed class share one request
+            list({rows[index].wish.key: rows[index].wish for index in step if not rows[index].seq}.values())
+            for step in (preview.first, preview.planned, preview.last)
+        ]
+        self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}
+        self._rows_by_superseded_allocation = defaultdict[SupersededAllocation, list[PreviewRow]](list)
+        for row in rows:
+            for allocation in row.former:
+                self._rows_by_superseded_allocation[allocation].append(row)
+        self.total = len(self._requests.keys() | self.results.keys())
+        """The number of requests that have been sent or are to be sent."""
+        self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
+        self._effective_date, self._first_day = preview.since, str(preview.first_day or "")
+        self._planned_rooms = preview.planned_rooms
+        self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
+        self._moves, self._moves_transaction_id = preview.moves, str(uuid4())
+        self._original_requests = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
+        self._amendments = _assign_transaction_ids(
+            NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments
+        )
+        self._room_changes = _assign_transaction_ids(preview.room_changes)
+        self._series_exception_corrections = {
+            index: _assign_transaction_ids(rows[index].exceptions) for index, _ in preview.replacements
+        }
+        self._pending_replacements = deque(preview.replacements)
+
+    @property
+    def requests(self) -> Sequence[ImportedRequest]:
+        """The requests to send, in file order. Rows whose results are already known are not sent."""
+        return list(self._requests.values())
+
+    @property
+    def unresolved_requests(self) -> Sequence[ImportedRequest]:
+        """The requests that have no definite result yet."""
+        return self._select_unresolved_requests(self._requests.values())
+
+    @property
+    def last_receipt(self) -> Receipt | None:
+        """The receipt of the newest event that a reply has named."""
+        receipts = [*self._change_receipts, *(response.receipt for response in self.results.values())]
+        return max(filter(None, receipts), key=lambda receipt: receipt.seq, default=None)
+
+    @property
+    def last_seq(self) -> int:
+        """The newest event that a reply has named, or 0."""
+        receipt = self.last_receipt
+        return 0 if receipt is None else receipt.seq
+
+    @property
+    def is_complete(self) -> bool:
+        return not (self.is_halted or self.unresolved_requests)
+
+    def _select_unresolved_requests(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
+        return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
+
+    @property
+    def _should_halt(self) -> bool:
+        """Whether to stop submitting, because a result differs from the preview or too many requests are unanswered."""
+        is_stuck = self.takes_whole_week or self.moves_refused is not None or self._unanswered_count >= SILENT_MAX
+        return is_stuck or (self.pauses_on_mismatch and bool(self.mismatches))
+
+    def start(self) -> int:
+        """Log the start of the import, which stops earlier imports for its term and faculties. Return the event.
+
+        Return 0 if it has already started or changes nothing, or if that needs an activation or a key. Raise like
+        `send`.
+        """
+        faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
+        if self.import_id or not faculty_ids or not self._import_target.config.logged.is_active:
+            return 0
+        self._require_keys()
+        role = self._role_for_import_start(faculty_ids)
+        if role is None:
+            return 0
+        import_id = str(uuid4())
+        request = DirectoryRequest(
+            import_id, ImportStarted(import_id, self._import_target.term, tuple(sorted(faculty_ids)))
+        )
+        with context() as sockets:
+            answer = self._ask_primary(request, role, sockets)
+        if isinstance(answer, Res) and answer.status != ACCEPTED:
+            raise CommandExit(f"could not start the import: {answer.reason or answer.status}", exit_status_of(answer))
+        self.import_id = import_id
+        return self.last_seq
+
+    def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:
+        """Return the role in which to start the import, or None if only programs' keys are on this machine."""
+        config = self._import_target.config
+        if self._sender.key is not None or config.security != CURVE:
+            return self._operator_principal or self._sender.key
+        faculty = principals.faculty(min(faculty_ids)) if len(faculty_ids) == 1 else None
+        return next(
+            (role for role in (self._operator_principal, faculty) if role and has_secret(config.keys, role)), None
+        )
+
+    def send(self, *, stops_on_signals: bool = True) -> None:
+        """Change and move allocations as previewed, and submit the remaining requests.
+
+        Raise CommandExit if a faculty or the servers are unreachable or a release fails, or KeysError.
+        """
+        self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
+        self.mismatches.clear()
+        self._require_keys()
+        is_replaced = (
+            self._withdraw_missing_rows()
+            and self._send_corrections(self._amendments)
+            and self._replace_allocations(stops_on_signals)
+        )
+        if not (is_replaced and self._send_corrections(self._room_changes)):
+            self.is_halted = True
+            return
+        is_stalled = False
+        for number, step in enumerate(self._request_batches):
+            self._send_requests(self._select_unresolved_requests(step), stops_on_signals)
+            # A failover can reorder the requests in flight. If a later step overtook one, it could take a planned room.
+            if unresolved := self._select_unresolved_requests(step):
+                is_stalled = any(self._request_batches[number + 1 :]) and all(
+                    row.transaction_id in self.results for row in unresolved
+                )
+                break
+            if self._moves and not self._should_halt:
+                self._apply_moves(stops_on_signals)
+        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests)
+
+    def _require_keys(self) -> None:
+        """Raise KeysError before anything changes if a key is missing."""
+        if self._sender.key is not None:
+            return
+        for faculty_id in {request.faculty_id for request in self.unresolved_requests}:
+            self._credentials_for_faculty(faculty_id)
+        if self._moves:
+            security_of(self._import_target.config, self._require_operator)
+        for faculty_id in self.preview.changed_faculties:
+            security_of(self._import_target.config, self._principal_for_faculty(faculty_id))
+
+    def _principal_for_faculty(self, faculty_id: int) -> Principal:
+        return self._operator_principal or principals.faculty(faculty_id)
+
+    def _attribution_for_role(self, role: Principal) -> Attribution:
+        return self._sender.attribution_for_role(role)._replace(import_id=self.import_id)
+
+    def _ask_primary(self, request: RegistrarRequest, principal: Principal, sockets: Context) -> RegistrarAnswer:
+        """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
+        request = with_attribution(request, self._attribution_for_role(principal))
+        answer, _ = ask_primary(self._import_target.config, request, self._sender.key_principal_for(principal), sockets)
+        _require_accepted_import(answer)
+        if is_unanswered(answer):
+            raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
+        if "since" in ignored_fields(request, answer):
+            self.ignored_notes[request.transaction_id] = PAST_CHANGED
+        self._change_receipts.append(answer.receipt)
+        return answer
+
+    def _withdraw_missing_rows(self) -> bool:
+        """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
+        with context() as sockets:
+            while self._bookings_to_withdraw:
+                transaction_id, faculty_id, *_, is_denied = self._bookings_to_withdraw[0]
+                if is_denied:
+                    principal = self._principal_for_faculty(faculty_id)
+                    command = CorrectPlacements(
+                        str(uuid4()),
+                        self._import_target.term,
+                        str(principal),
+                        ROW_MISSING,
+                        dismisses=((faculty_id, transaction_id),),
+                    )
+                    answer = self._ask_primary(correction_request(command), principal, sockets)
+                    if isinstance(answer, Res):
+                        self.moves_refused = answer.reason or answer.status
+                        return False
+                else:
+                    self._release_allocation(transaction_id, faculty_id, ROW_MISSING, sockets)
+                self.withdrawn.add(self._bookings_to_withdraw.popleft().transaction_id)
+        return True
+
+    def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
+        """Send corrections, removing each once it is applied. Return whether all were applied."""
+        with context() as sockets:
+            while corrections:
+                batch, changes = corrections[0].amendments, corrections[0].changes
+                principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
+                command = corrections[0]._replace(
+                    term=self._import_target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
+                )
+                answer = self._ask_primary(correction_request(command), principal, sockets)
+                if isinstance(answer, Res):
+                    self.moves_refused = answer.reason or answer.status
+                    return False
+                corrections.popleft()
+                if isinstance(answer, TermChangeReply) and answer.receipt is not None:
+                    self.amendment_seqs.append(answer.receipt.seq)
+                self.amended.update(amendment.transaction_id for amendment in batch)
+                for change in changes:  # a later step repeats the request, to fetch its new room
+                    self.results.pop(change.transaction_id, None)
+        return True
+
+    def _replace_allocations(self, stops_on_signals: bool) -> bool:
+        """Request each replacement, and then release what it replaces. Return whether all of them have a result."""
+        rows = self.preview.rows
+        while self._pending_replacements and not self._should_halt:
+            index, replaced_allocations = self._pending_replacements[0]
+            requests = [] if rows[index].seq else [rows[index].wish]
+            self._send_requests(self._select_unresolved_requests(requests), stops_on_signals)
+            if self._select_unresolved_requests(requests):
+                return False
+            is_accepted = all(self.results[request.transaction_id].status == ACCEPTED for request in requests)
+            if is_accepted and not self._send_corrections(self._series_exception_corrections[index]):
+                return False
+            for allocation in replaced_allocations:
+                successors = [
+                    row.result if row.seq else self.results.get(row.wish.transaction_id)
+                    for row in self._rows_by_superseded_allocation[allocation]
+                ]
+                if all(response is not None and response.status == ACCEPTED for response in successors):
+                    with context() as sockets:
+                        self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
+            self._pending_replacements.popleft()
+        return not self._pending_replacements
+
+    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
+        request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
+        answer = self._ask_primary(request, self._principal_for_faculty(faculty_id), sockets)
+        if not isinstance(answer, Res) or answer.code != RELEASED:
+            raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
+
+    @property
+    def _require_operator(self) -> Principal:
+        assert self._operator_principal is not None, "moving allocations requires an operator"
+        return self._operator_principal
+
+    def _apply_moves(self, stops_on_signals: bool) -> None:
+        """Apply all moves in one correction, and refresh the results that they outdate."""
+        changes = tuple(move.change for move in self._moves)
+        correction = CorrectPlacements(
+            self._moves_transaction_id,
+            self._import_target.term,
+            str(self._require_operator),
+            MOVED_FOR_LIST,
+            changes=changes,
+            since=self._first_day,
+        )
+        with context() as sockets:
+            answer = self._ask_primary(correction_request(correction), self._require_operator, sockets)
+        if isinstance(answer, Res):
+            self.moves_refused = answer.reason or answer.status
+            return
+        self.moved += self._moves
+        self._moves = ()
+        outdated_ids = [
+            change.transaction_id
+            for change in changes
+            if change.transaction_id in self.results and change.transaction_id in self._requests
+        ]
+        self._send_requests([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
+
+    def _send_requests(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
+        """Submit requests in order."""
+        if self._sender.client is None:
+            self._send_through_faculties(unresolved, stops_on_signals)
+            return
+        # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
+        for batch in (unresolved[:1], unresolved[1:]):
+            if not self._should_halt:
+                requests = [(request.faculty_id, self._build_program_request(request)) for request in batch]
+                send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record_result)
+
+    def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
+        """Submit requests to the faculty processes, sending each faculty's first one on its own."""
+        config = self._import_target.config
+        first_requests = {request.faculty_id: request for request in reversed(unresolved)}
+        with context() as sockets:
+            for first, requests in groupby(
+                unresolved, lambda request: request if request is first_requests[request.faculty_id] else None
+            ):
+                if self._should_halt:
+                    return
+                if first is not None:
+                    self._send_first_request(first, sockets)
+                else:
+                    batch = [
+                        concurrent_requests.RequestToSend(
+                            config.faculty(request.faculty_id), self._build_program_request(request)
+                        )
+                        for request in requests
+                    ]
+                    ask_in_order(
+                        batch,
+                        config.timing.answer_ms,
+                        sockets,
+                        self._credentials_for_faculty,
+                        self._max_in_flight,
+                        self._record_result,
+                        stops_on_signals=stops_on_signals,
+                        keeps_order=self._preserves_request_order,
+                    )
+                    if any(request.request.transaction_id not in self.results for request in batch):
+                        return
+
+    def _send_first_request(self, request: ImportedRequest, sockets: Context) -> None:
+        """Send a faculty's first request, to fail early with CommandExit if the faculty is unreachable."""
+        faculty, answer_ms = (
+            self._import_target.config.faculty(request.faculty_id),
+            self._import_target.config.timing.answer_ms,
+        )
+        security = self._credentials_for_faculty(faculty.id)
+        response, _ = ask_faculty(
+            self._build_program_request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets
+        )
+        if response.code in (NOT_REACHED, NOT_LET_IN):
+            raise CommandExit(f"{response.reason}", UNREACHABLE)
+        self._record_result(faculty.id, response)
+
+    def _build_program_request(self, request: ImportedRequest) -> ProgramRequest:
+        request = self._original_requests.get(request.transaction_id, request)
+        attribution = self._attribution_for_role(principals.program(request.faculty_id))
+        return ProgramRequest(
+            request.program,
+            request.classrooms,
+            request.labs,
+            self._import_target.term,
+            request.transaction_id,
+            fit=requirements_to_send(request.fit, self._effective_date),
+            planned=self._planned_rooms.get(request.transaction_id),
+            attribution=attribution if any(attribution) else None,
+        )
+
+    def _max_in_flight(self, request: concurrent_requests.RequestToSend) -> int:
+        """Return how many requests may be in flight.
+
+        A request with meeting times goes alone until a result has shown that its faculty supports them, because an
+        older faculty takes the rooms for the whole week.
+        """
+        is_understood = request.faculty.id in self._faculties_supporting_hours or not (request.request.fit or ANY).hours
+        return AT_ONCE_MAX if is_understood else 1
+
+    def _preserves_request_order(self, faculty: FacultyConfig) -> bool:
+        """Return whether a faculty's requests share one connection to the server and bypass its worker pool."""
+        return faculty.pattern == "async" and self._import_target.config.workers_for == "lbb"
+
+    def _record_result(self, faculty_id: int, response: Res) -> bool:
+        """Record a result and return whether to continue submitting. Raise ImportRefused."""
+        _require_accepted_import(response)
+        self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
+        self.results[response.transaction_id] = response
+        self._on_progress(len(self.results))
+        request, previewed_result = (
+            self._requests[response.transaction_id],
+            self.previewed_results.get(response.transaction_id),
+        )
+        if response.status == ACCEPTED and request.fit is not None and request.fit.hours:
+            if were_hours_ignored(request.fit, response.fit):
+                self.takes_whole_week = True
+            else:
+                self._faculties_supporting_hours.add(faculty_id)
+        is_new = response.transaction_id not in self._original_requests
+        if (
+            response.status == ACCEPTED
+            and is_new
+            and (note := ignored_requirements_warning(self._build_program_request(request), response))
+        ):
+            self.ignored_notes[response.transaction_id] = note
+        is_amended = response.transaction_id in self.amended
+        if (
+            previewed_result
+            and not _is_unresolved(response)
+            and _comparable_rooms(response, is_amended) != _comparable_rooms(previewed_result, is_amended)
+        ):
+            self.mismatches.append(
+                PreviewMismatch(request, previewed_result, response, self._planned_rooms.get(response.transaction_id))
+            )
+        return not self._should_halt
+
+
+def _assign_transaction_ids(corrections: Iterable[CorrectPlacements]) -> deque[CorrectPlacements]:
+    return deque(correction._replace(transaction_id=str(uuid4())) for correction in corrections)
+
+
+def _require_accepted_import(answer: RegistrarAnswer) -> None:
+    if isinstance(answer, Res) and answer.code in (SUPERSEDED, INVALID_GRANT):
+        raise ImportRefused(answer)
+
+
+def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, ...]:
+    return result.status, result.classrooms, result.labs, result.mobile, is_amended and set(current_rooms(result))
+
+
+def _is_unresolved(response: Res | None) -> bool:
+    """Return whether a request has no final result yet, so that a retry could change its outcome."""
+    return (
+        response is None
+        or response.status == UNKNOWN
+        or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED)
+    )

@@ -1,0 +1,316 @@
+"""The result of each row of an import, in words. The terminal, the pages and the API only lay these out."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from enum import StrEnum
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from nodes.imports.requests import CrossListing, RequestImport
+from nodes.imports.sections import SkippedRow
+from nodes.rooms.wire import result_message
+from nodes.rooms.wire.schema import Res
+from ops.services.imports.bulk_submit import BulkSubmission, current_rooms
+from ops.services.imports.import_preview import unreadable_row_section
+from ops.text.diagnostics import diagnostics_in_words
+from ops.text.import_plans import other_times_in_words, section_name
+from ops.text.meeting_times import join_with_and
+from ops.text.refusals import ENGLISH
+from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
+from ops.text.translations import Translations
+from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Result
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.list_comparison import Conflict
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, UnpairedBooking
+from projections.rooms.planning.row_changes import DATES, DETAILS
+
+UNCLEAR: Final = "UNCLEAR"
+"""The status of a row that could not be read, or could mean several bookings."""
+
+PENDING: Final = ""
+"""The status of a row that has not been sent, and has no preview."""
+
+
+class RowKind(StrEnum):
+    """What an import does with a row. Each row is of one kind."""
+
+    NEW = "new"
+    CHANGED = "changed"
+    UNCHANGED = "unchanged"
+    MISSING = "missing"
+    CONFLICTING = "conflicting"
+    UNPLACED = "unplaced"
+    UNCLEAR = "unclear"
+
+
+class RowResult(NamedTuple):
+    """What happens, or has happened, to one row.
+
+    - `request`: what the row asks for; None if it is unclear. A missing row has line 0 and its booking's values
+    - `rooms`, `former_rooms`: its section's rooms after and before the import
+    - `reason`: why it does not get what it asks for, or ""
+    - `result`: the servers' reply, or the previewed one
+    - `is_repeated`: an earlier import already had this result
+    - `times`: the meetings that are booked, if it is accepted
+    - `meetings`: for a changed row, the meetings that change, in words
+    - `room_problem`: for a new row that is to keep the room that it names, why it does not
+    """
+
+    kind: RowKind
+    line: int
+    name: str
+    status: str
+    request: ImportedRequest | None = None
+    transaction_id: str | None = None
+    rooms: Sequence[str] = ()
+    former_rooms: Sequence[str] = ()
+    changes: Sequence[ValueChange] = ()
+    reason: str = ""
+    notes: Sequence[str] = ()
+    other_times: Sequence[str] = ()
+    result: Result | Res | None = None
+    is_repeated: bool = False
+    times: Hours = ()
+    meetings: Sequence[str] = ()
+    room_problem: str = ""
+
+
+class ImportReport:
+    """The results of an import: previewed ones, or with a `submission`, actual ones.
+
+    `preview` is the one that the user saw first. `rows` has a result for each request of `parsed_file`, and `unclear`
+    for each row that it leaves out.
+    """
+
+    def __init__(
+        self,
+        parsed_file: RequestImport,
+        preview: ListPreview | None,
+        translate: Translations,
+        submission: BulkSubmission | None = None,
+    ) -> None:
+        self._parsed_file, self._preview = parsed_file, preview
+        self._translate, self._submission = translate, submission
+        self.calendar = None if preview is None else preview.calendar
+        self._room_shortages = (
+            {} if preview is None else (submission.preview if submission else preview).unassigned_reasons
+        )
+        if preview is None:
+            self.rows = [self._result_without_preview(request) for request in parsed_file.requests]
+        else:
+            latest_rows = (submission.preview if submission else preview).rows
+            self.rows = [
+                self._build_row_result(index, row, latest_rows[index]) for index, row in enumerate(preview.rows)
+            ]
+        self.missing = list(map(self._missing_booking_result, preview.missing if preview else ()))
+        self._bookings_of_unreadable_rows = defaultdict[tuple[int | None, str], list[UnpairedBooking]](list)
+        for key, booking in preview.unclear if preview else ():
+            self._bookings_of_unreadable_rows[key].append(booking)
+        self.unclear = list(map(self._unreadable_row_result, parsed_file.left_out))
+
+    @cached_property
+    def results_by_kind(self) -> Mapping[RowKind, Sequence[RowResult]]:
+        """All results by kind, including the kinds that do not occur."""
+        groups: dict[RowKind, list[RowResult]] = {kind: [] for kind in RowKind}
+        for row in (*self.rows, *self.missing, *self.unclear):
+            groups[row.kind].append(row)
+        return groups
+
+    @property
+    def counts_by_kind(self) -> Mapping[RowKind, int]:
+        return {kind: len(rows) for kind, rows in self.results_by_kind.items()}
+
+    @property
+    def rows_losing_named_rooms(self) -> Sequence[RowResult]:
+        """The new rows that do not keep the rooms that they name."""
+        return [row for row in self.rows if row.room_problem]
+
+    @property
+    def would_keeping_rooms_matter(self) -> bool:
+        """Whether keeping the file's rooms would make a difference."""
+        if self._preview is not None and any(row.has_other_room for row in self._preview.rows):
+            return True
+        rows = zip(self._parsed_file.requests, self.rows, strict=True)
+        return any(
+            row.kind == RowKind.NEW and request.transaction_id in self._parsed_file.room_choices
+            for request, row in rows
+        )
+
+    @property
+    def newly_combined_classes(self) -> Sequence[CrossListing]:
+        """The cross-listed classes that the import requests or changes."""
+        rows = zip(self._parsed_file.requests, self.rows, strict=True)
+        repeated_ids = {request.transaction_id for request, row in rows if row.is_repeated}
+        return [group for group in self._parsed_file.combined if group.request.transaction_id not in repeated_ids]
+
+    def notes_for_kinds(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
+        """Return the distinct notes on the rows of these kinds, each with its rows."""
+        notes = defaultdict[str, list[RowResult]](list)
+        for row in (row for kind in kinds for row in self.results_by_kind[kind]):
+            for note in row.notes:
+                notes[note].append(row)
+        return notes
+
+    def _result_without_preview(self, request: ImportedRequest) -> RowResult:
+        return self._build_row_result(0, row := PreviewRow(request, Result("", PENDING), False, 0, ()), row)
+
+    def _build_row_result(self, index: int, first: PreviewRow, latest: PreviewRow) -> RowResult:
+        request, result = latest.wish, self._current_result(latest)
+        name = section_name(request.program, request.fit)
+        former_rooms = list(dict.fromkeys(room for allocation in first.former for room in allocation.rooms))
+        status, transaction_id, rooms = self._status_and_booking(latest, result, former_rooms)
+        changes = [change_in_words(change, self.calendar, self._translate) for change in first.changes]
+        has_problem = status not in (ACCEPTED, PENDING) or (status == ACCEPTED and not rooms)
+        shortage = self._room_shortages.get(index) if has_problem else None
+        return RowResult(
+            self._classify_row(first, latest, status),
+            request.line,
+            name,
+            status,
+            request,
+            transaction_id,
+            rooms,
+            former_rooms,
+            changes,
+            reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
+            list(self._row_notes(first, latest, status)),
+            other_times_in_words(shortage, self._translate, self.calendar),
+            result,
+            first.is_known and not first.former,
+            self._booked_times(latest, result) if status == ACCEPTED else (),
+            list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
+            self._describe_room_problem(first, rooms) if status != PENDING else "",
+        )
+
+    def _status_and_booking(
+        self, latest: PreviewRow, result: Result | Res | None, former_rooms: Sequence[str]
+    ) -> tuple[str, str, Sequence[str]]:
+        """Return a row's status, and the transaction id and rooms of the booking that it has afterwards."""
+        status, transaction_id = PENDING if result is None else result.status, latest.wish.transaction_id
+        rooms: Sequence[str] = current_rooms(result) if result is not None and status == ACCEPTED else ()
+        if latest.is_released:
+            status, rooms = CANCELED, ()
+        elif latest.former and self._may_change_bookings and not rooms and status != ACCEPTED:
+            rooms, transaction_id = former_rooms, latest.former[0].transaction_id
+        if latest.conflict is not None and status != PENDING:
+            status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
+        return status, transaction_id, rooms
+
+    def _describe_room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
+        request = row.wish
+        if not request.keeps_room or request.room in rooms or row.is_known or row.former or row.conflict:
+            return ""
+        return self._translate(
+            "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken", room=request.room
+        )
+
+    def _booked_times(self, row: PreviewRow, result: Result | Res | None) -> Hours:
+        """Return a row's booked meetings. A reply repeats those that its request first had."""
+        return row.times or ((result and result.fit) or ANY).times
+
+    @property
+    def _may_change_bookings(self) -> bool:
+        return self._preview is not None and self._preview.options.replaces is not False
+
+    def _current_result(self, row: PreviewRow) -> Result | Res | None:
+        if self._submission is None:
+            return row.result if row.result.status else None
+        response = self._submission.results.get(row.wish.transaction_id)
+        if row.seq or row.is_refused:
+            return row.result if response is None or row.is_refused else result_message(row.result, response.receipt)
+        return response
+
+    def _classify_row(self, first: PreviewRow, latest: PreviewRow, status: str) -> RowKind:
+        if latest.conflict is not None:
+            return RowKind.CONFLICTING
+        if status not in (ACCEPTED, PENDING) and not latest.is_released:
+            return RowKind.UNPLACED
+        if first.former and self._may_change_bookings:
+            return RowKind.CHANGED
+        if first.is_known:
+            return RowKind.UNCHANGED
+        return RowKind.CHANGED if first.changes and not first.former else RowKind.NEW
+
+    def _row_notes(self, first: PreviewRow, latest: PreviewRow, status: str) -> Iterator[str]:
+        translate, calendar, request = self._translate, self.calendar, first.wish
+        if latest.too_small:
+            yield translate(
+                "imports.notes.too_small", rooms=join_with_and(latest.too_small, translate), count=len(latest.too_small)
+            )
+        for label in first.gone:
+            yield translate("imports.notes.gone", label=label)
+        if first.has_other_features:
+            yield translate("imports.notes.other_features")
+        if first.has_other_room:
+            yield translate("imports.notes.other_room", room=request.room)
+        if DATES in first.postponed:
+            yield translate("imports.notes.rounded_dates")
+        if any(field.startswith(DETAILS) for field in first.postponed):
+            yield translate("imports.notes.no_details")
+        for correction in first.corrections:
+            label, before, after = change_in_words(correction, calendar, translate)[1:4]
+            yield translate("imports.notes.corrected", label=label, kept=before, listed=after)
+        if first.hand_bookings:
+            yield translate(
+                "imports.notes.by_hand", bookings=allocations_in_words(first.hand_bookings, calendar, translate)
+            )
+        if first.other_lists:
+            bookings = allocations_in_words(first.other_lists, calendar, translate)
+            yield translate("imports.notes.other_list", bookings=bookings)
+        if first.former and not self._may_change_bookings:
+            yield translate("imports.notes.added", bookings=allocations_in_words(first.former, calendar, translate))
+        elif first.is_amended and not first.changes:
+            yield translate("imports.notes.caught_up")
+        if first.original and first.changes and (others := self._cross_listed_sections(first.original, request)):
+            yield translate("imports.notes.shared", names=join_with_and(sorted(others), translate))
+        if first.alike:
+            yield translate("imports.notes.alike", program=request.program, others=", ".join(first.alike))
+        if (
+            status == ACCEPTED
+            and self._submission
+            and (note := self._submission.ignored_notes.get(request.transaction_id))
+        ):
+            yield note if translate.language == ENGLISH else translate("plan.older")
+
+    def _cross_listed_sections(self, original: ImportedRequest, request: ImportedRequest) -> set[str]:
+        """Return the other sections of a row's cross-listed class. A row with all its names may have a new one."""
+        return set(original.names) - set(request.names) if len(original.names) > len(request.names) else set()
+
+    def _missing_booking_result(self, booking: UnpairedBooking) -> RowResult:
+        assert self._preview is not None
+        if self._submission is None:
+            is_withdrawn = self._preview.options.releases_missing
+        else:
+            is_withdrawn = booking.transaction_id in self._submission.withdrawn
+        status = CANCELED if is_withdrawn else DENIED if booking.is_denied else ACCEPTED
+        request = ImportedRequest(0, booking.transaction_id, booking.faculty_id, booking.program, 0, 0, booking.fit)
+        return RowResult(
+            RowKind.MISSING,
+            0,
+            section_name(booking.program, booking.fit),
+            status,
+            request,
+            booking.transaction_id,
+            () if is_withdrawn else booking.rooms,
+            booking.rooms,
+        )
+
+    def _unreadable_row_result(self, row: SkippedRow) -> RowResult:
+        bookings = self._bookings_of_unreadable_rows.get(unreadable_row_section(row), [])
+        rooms = list(dict.fromkeys(room for booking in bookings for room in booking.rooms))
+        remarks = [remark._replace(lines=(), sheet=None) for remark in row.why]
+        return RowResult(
+            RowKind.UNCLEAR,
+            row.row.line,
+            f"{row.program} {row.group}".strip(),
+            UNCLEAR,
+            None,
+            bookings[0].transaction_id if bookings else None,
+            rooms,
+            rooms,
+            reason="; ".join(diagnostics_in_words(remarks, self._translate)),
+        )

@@ -1,0 +1,205 @@
+"""Return a copy of an import file with each row's current room, or the reason why it has none."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from datetime import date
+from functools import partial
+from typing import Final, NamedTuple
+
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile, SourceRow, read_candidate_tables
+from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
+from nodes.imports.requests import RequestImport, TermDetails, read_requests
+from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.services.imports.row_matching import ANY_FACULTY, TermRequest, TermRequests
+from ops.terminal.output import escape_csv_field, printable_text
+from ops.terminal.time_zone import configured_zone
+from ops.text.dates import dates_in_words, meetings_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.translations import Translations
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import DENIED
+from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.policies.best_fit import rooms_suitable_for
+from projections.rooms.queries.placements import PlacedSection
+
+_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online")
+"""The import notes that explain why a row requests nothing."""
+
+
+class ReadOptions(NamedTuple):
+    """The options with which a file is read. See `read_requests`."""
+
+    faculty_id: int | None = None
+    columns: str | None = None
+    sheets: Sequence[str] = ()
+    first_day: date | None = None
+    apart: bool = False
+    duration: int | None = None
+
+
+class FileWithRooms(NamedTuple):
+    """A copy, the import notes on its original, and its numbers of rows with a room and with only a note."""
+
+    copy: FileCopy
+    notes: Sequence[Diagnostic]
+    with_room: int
+    without_room: int
+
+
+def copy_file_with_rooms(
+    data: bytes,
+    requests: TermRequests,
+    faculties: Mapping[int, str],
+    options: ReadOptions,
+    translate: Translations,
+    describe: Callable[[Diagnostic], str] = str,
+) -> FileWithRooms:
+    """Copy an import file and add the results of its rows. Raise `InvalidImportFile`.
+
+    `describe` translates an import note.
+    """
+    source = read_candidate_tables(data)
+    imported = _parse_as_imported(source, requests, faculties, options)
+    results = dict(_skipped_rows(imported, describe))
+    matches = requests.match_rows(imported.requests)
+    for row in imported.requests:
+        if row.transaction_id in matches.ambiguous:
+            result = "", translate("copy.ambiguous")
+        else:
+            result = _row_rooms_and_note(
+                requests.with_stored_dates(row), matches.requests.get(row.transaction_id), requests, translate
+            )
+        results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
+    text = printable_text if imported.sheets else _escape_csv_text
+    cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
+    words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
+    copy = with_result_columns(data, source, cells, words, options.columns, imported.sheets)
+    with_room = sum(bool(room) for room, _ in results.values())
+    return FileWithRooms(copy, imported.notes, with_room, len(results) - with_room)
+
+
+def _parse_as_imported(
+    source: DecodedFile, requests: TermRequests, faculties: Mapping[int, str], options: ReadOptions
+) -> RequestImport:
+    """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
+    first_day = options.first_day if requests.calendar is None else None
+    read = partial(
+        read_requests,
+        source,
+        requests.term,
+        faculties,
+        columns=options.columns,
+        sheets=options.sheets,
+        first_day=first_day,
+        apart=options.apart,
+        cross_listing=False,
+        duration=options.duration,
+        details=TermDetails(requests.calendar, time_zone=configured_zone()),
+    )
+    faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
+    if faculty_id == ANY_FACULTY and requests.has_names_across_faculties:
+        with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
+            if not (with_faculties := read()).unknown_faculties and with_faculties.requests:
+                return read(apart=True) if any(map(requests.is_split, with_faculties.requests)) else with_faculties
+    imported = read(faculty_id=faculty_id)
+    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, imported.requests)) else imported
+
+
+def _escape_csv_text(text: str) -> str:
+    """Escape text for a CSV file. A hyphen replaces the dash in times, so that an ASCII file stays ASCII."""
+    return escape_csv_field(text.replace("\N{EN DASH}", "-") if ":" in text else text)
+
+
+def _skipped_rows(
+    imported: RequestImport, describe: Callable[[Diagnostic], str]
+) -> Iterator[tuple[SourceRow, tuple[str, str]]]:
+    """Yield the rows that request nothing, each with an empty room and the reasons."""
+    notes = [note for note in imported.notes if note.code in _SKIPPED]
+    errors = [
+        error._replace(lines=(skipped.row.line,), sheet=skipped.row.sheet)
+        for skipped in imported.left_out
+        for error in skipped.why
+    ]
+    reasons = defaultdict[SourceRow, list[str]](list)
+    for diagnostic in (*notes, *imported.problems, *errors):
+        text = describe(diagnostic._replace(lines=(), sheet=None))
+        for line in diagnostic.lines:
+            reasons[SourceRow(diagnostic.sheet or next(iter(imported.sheets), None), line)].append(text)
+    for row, texts in reasons.items():
+        yield row, ("", "; ".join(texts))
+
+
+def _row_rooms_and_note(
+    row: ImportedRequest, request: TermRequest | None, requests: TermRequests, translate: Translations
+) -> tuple[str, str]:
+    """Return a row's rooms and note."""
+    requirements = row.fit or ANY
+    is_unsatisfiable = (
+        request is not None and request.result == DENIED and not rooms_suitable_for(requests.catalog, requirements)
+    )
+    if request is None or is_unsatisfiable:
+        # Earlier releases did not log a request that no room could satisfy.
+        if rooms_suitable_for(requests.catalog, requirements):
+            return "", translate("copy.not_requested", term=requests.term)
+        largest = max((room.seats for room in requests.catalog.rooms), default=0)
+        return "", translate("copy.too_large", count=largest) if requirements.seats > largest > 0 else translate(
+            "copy.unsuitable"
+        )
+    if (section := request.section) is None:
+        return "", translate(f"copy.results.{request.result}")
+    rooms = _usual_rooms(section, sum(request.counts))
+    notes = list(_describe_room_exceptions(section, rooms, translate))
+    if requirements.hours != section.fit.hours or (
+        requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
+    ):
+        dated_times = section.meeting_times
+        times = (
+            meetings_in_words(dated_times, translate)
+            if has_weeks_per_meeting(dated_times.hours)
+            else hours_in_words(dated_times.hours, translate)
+        )
+        notes.insert(0, translate("copy.other_times", times=times))
+    seats = section.fit.seats if section.fit.also else max(section.fit.seats, requirements.seats)
+    for room in (
+        requests.catalog.rooms[requests.catalog.ids.index(placement.room)] for placement in section.placements
+    ):
+        if 0 < room.seats < seats:
+            notes.append(translate("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
+    if section.fit.also:
+        notes.append(translate("copy.cross_listed", names=", ".join(section.names)))
+    return ROOM_SEPARATOR.join(rooms), "; ".join(dict.fromkeys(notes))
+
+
+def _usual_rooms(section: PlacedSection, count: int) -> Sequence[str]:
+    """Return the `count` rooms in which a section meets most often, in catalog order."""
+    placements = section.placements
+    if len(placements) > count:
+        usual_rooms = sorted(placements, key=lambda placement: -_meeting_count(placement.when))[:count]
+        placements = [placement for placement in placements if placement in usual_rooms]
+    return [placement.room for placement in placements]
+
+
+def _meeting_count(dated_times: DatedTimes) -> int:
+    if dated_times.calendar is not None:
+        return len(dated_times.occurrences())
+    return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in dated_times.periods)
+
+
+def _describe_room_exceptions(
+    section: PlacedSection, usual_rooms: Sequence[str], translate: Translations
+) -> Iterator[str]:
+    """Describe the dates on which a section meets in another room, or has none."""
+    for room, dated_times in section.placements:
+        if room not in usual_rooms and dated_times.times:
+            yield f"{dates_in_words(dated_times, translate)}: {room}"
+    dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
+    if dates:
+        yield translate("copy.unplaced_on", dates=dates)
+    elif not usual_rooms:
+        yield translate("copy.unplaced")

@@ -1,0 +1,144 @@
+"""The filters, rows and notes of a weekly timetable, for tables, pages and the API."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import date
+from typing import Any, NamedTuple
+
+from ops.services.export_rows import meeting_export_row
+from ops.services.placement_fields import non_empty_fields
+from ops.text.dates import date_limits_in_words, date_range_in_words
+from ops.text.placements import append_date_limits, closures_in_words
+from ops.text.translations import Translations
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, format_time_of_day
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
+from projections.rooms.queries.request_schedules import Booking, limited_closures
+from projections.rooms.queries.timetable import (
+    Meeting,
+    further_names,
+    is_listed_under,
+    meeting_dates,
+    programs_in,
+)
+
+APPENDED_COLUMNS = ("also", "dates")
+
+
+class TimetableFilters(NamedTuple):
+    room: str | None
+    building: str | None
+    program: str | None
+
+
+class UnknownName(LookupError):
+    """A filter names no room, building or program (`kind`)."""
+
+    def __init__(self, kind: str, name: str) -> None:
+        super().__init__(f"there is no {kind} {name}")
+        self.kind, self.name = kind, name
+
+
+def resolve_filters(
+    history: RequestHistory, term: str, rooms: Sequence[Room], filters: TimetableFilters
+) -> TimetableFilters:
+    """Return the registered spelling of each name, given the term's rooms. Raises UnknownName."""
+    single_rooms = [room for room in rooms if not room.parts]
+    programs = [] if filters.program is None else [*history.programs.values(), *programs_in(history, term)]
+    return TimetableFilters(
+        _resolve_name("room", filters.room, [room.id for room in rooms]),
+        _resolve_name("building", filters.building, [room.building for room in single_rooms]),
+        _resolve_name("program", filters.program, programs),
+    )
+
+
+def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> str | None:
+    if typed_name is None or typed_name in names:
+        return typed_name
+    match = next((name for name in names if normalize_name(name) == normalize_name(typed_name)), None)
+    if match is None:
+        raise UnknownName(kind, typed_name)
+    return match
+
+
+def timetable_row(
+    history: RequestHistory, meeting: Meeting, translate: Translations, seq: int | None = None
+) -> dict[str, Any]:
+    """Return a meeting of `weekly_timetable` as a table row.
+
+    The row has `also` if the section has further names, and `dates` if the term has dates and the meeting is not in its
+    room every week.
+    """
+    dated_times = meeting_dates(history, meeting, seq)
+    dates = date_limits_in_words(dated_times, translate) if dated_times.calendar and meeting.weeks else ""
+    return {
+        **meeting_export_row(meeting),
+        **non_empty_fields(also="; ".join(further_names(history, meeting)), dates=dates),
+    }
+
+
+def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:
+    """Return a meeting on one date as a table row, with the columns of a weekly one after `date` and `term`."""
+    section = meeting.section
+    return {
+        "date": str(meeting.day),
+        "term": term,
+        "day": DAYS[meeting.day.weekday()],
+        "start": format_time_of_day(meeting.start),
+        "end": format_time_of_day(meeting.end),
+        "room": meeting.room,
+        "building": room and room.building,
+        "program": section.program,
+        "group": section.fit.group or None,
+        "seats": meeting.seats or None,
+        "faculty": history.faculties[section.faculty_id],
+        "weeks": None,
+        **non_empty_fields(also="; ".join(section.fit.also), details=section.details),
+    }
+
+
+def date_footnotes(
+    bookings: Mapping[str, Sequence[Booking]], meetings: Iterable[Meeting], translate: Translations
+) -> dict[str, set[tuple[str, int]]]:
+    """Return the (room, request) pairs of the meetings that are limited to some dates, by the text of those dates."""
+    footnotes = defaultdict[str, set[tuple[str, int]]](set)
+    for room, request in dict.fromkeys((meeting.room.id, meeting.request) for meeting in meetings):
+        for booking in bookings.get(room, ()):
+            if booking.request == request and (dates := date_limits_in_words(booking.when, translate)):
+                footnotes[dates].add((room, request))
+    return footnotes
+
+
+def term_break_notes(calendar: TermCalendar | None, translate: Translations) -> list[str]:
+    """Name the breaks, during which single bookings may take the place of weekly meetings."""
+    if calendar is None or not calendar.breaks:
+        return []
+    breaks = (f"{date_range_in_words(first, last, translate)} ({name})" for first, last, name in calendar.breaks)
+    return [translate("placements.breaks", breaks="; ".join(breaks))]
+
+
+def closure_notes(
+    history: RequestHistory, term: str, rooms: Collection[str], translate: Translations, today: date | None = None
+) -> list[str]:
+    """Describe the limited closures of these rooms, from `today` on if it is given."""
+    return closures_in_words(
+        (closure for room, closure in limited_closures(history, term, today=today).items() if room in rooms), translate
+    )
+
+
+def unplaced_meeting_notes(
+    history: RequestHistory, term: str, program: str, translate: Translations, today: date | None = None
+) -> list[str]:
+    """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""
+    sections = (section.from_day(today) for section in PlacementQuery(history, term).unplaced_sections())
+    return [
+        f"{section.name}: {append_date_limits(translate('placements.no_room'), section.unplaced, translate)}"
+        for section in sections
+        if section.unplaced is not None
+        and (section.program == program or is_listed_under(program, section.fit.further_names))
+    ]
