@@ -21,7 +21,7 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 
 PATTERN: Final = "web"
 

@@ -20,15 +20,15 @@ from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster_directory
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
+from ops.web.live.grant_log import FollowedGrantLog
+from ops.web.live.log_follower import LogFollower
 from ops.web.live_updates import LiveUpdateHub
 from ops.web.monitoring import serve_monitoring_endpoints
 from ops.web.readiness import ReadinessMiddleware
 from ops.web.rooms.app import build_app
-from ops.web.rooms.live.grant_log import FollowedGrantLog
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build_asgi_app
+from ops.web.views.room_map import RoomMapBuilder
 
 GRACE_S = 3
 PING_S, PONG_WITHIN_S = 2.0, 4.0

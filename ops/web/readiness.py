@@ -24,7 +24,7 @@ from ops.text.translations import get_translations
 from ops.web import sessions
 from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
 from ops.web.authentication import UserSessions
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from ops.web.security_middleware import is_api_call, is_from_proxy
 
 READY_PATH: Final = "/readyz"

@@ -9,7 +9,7 @@ from starlette.routing import Route
 
 from ops.config.directory import config_in_force
 from ops.web import process, server, sessions
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 
 PARAMETER = re.compile(r"\{(\w+)(?::\w+)?\}")
 

@@ -8,7 +8,7 @@ import pytest
 
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from tests.process.running_cluster import wait_for
 from tests.web.in_process import web_server
 

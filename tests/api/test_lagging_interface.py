@@ -9,8 +9,8 @@ from threading import Event
 import pytest
 
 from ops.web import process
-from ops.web.rooms.live import log_follower, primary_link
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live import log_follower, primary_link
+from ops.web.live.log_follower import LogFollower
 from tests.api.browser import Browser
 from tests.api.second_interface import second_interface_behind
 from tests.api.test_shared_grants import new_link

@@ -13,7 +13,7 @@ from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
 from ops.web.api.writing.section_import_job import SectionImport
 from ops.web.api.writing.section_list_parser import Section, parse_section_list
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S
 

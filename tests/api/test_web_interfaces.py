@@ -16,7 +16,7 @@ from ops.lab.scratch_directory import find_free_base_port
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.web import process
-from ops.web.rooms.live import primary_link
+from ops.web.live import primary_link
 from projections.rooms.history.store import RequestHistory
 from tests.api.browser import Browser
 from tests.api.test_section_lists import row

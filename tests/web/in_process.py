@@ -43,9 +43,9 @@ from ops.config.web_address import local_web_interface, web_base_url
 from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.time_zone import configured_zone, set_display_zone
 from ops.web import process as web
+from ops.web.actions import commands
+from ops.web.live import log_follower
 from ops.web.rooms import app as rooms_app
-from ops.web.rooms.actions import commands
-from ops.web.rooms.live import log_follower
 from tests.inherited_logs import closing_logs_in_children
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S

@@ -19,9 +19,9 @@ from nodes.config.web_proxy import WebConfig
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.api import app as api_app
 from ops.web.authentication import UserSessions
+from ops.web.live.log_follower import LogFollower
 from ops.web.rooms import app as rooms_app
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages import public_timetable as page_cache
+from ops.web.rooms.pages.schedules import public_timetable as page_cache
 from ops.web.server import build_asgi_app
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import parse_meeting_times

@@ -5,7 +5,7 @@ from html import unescape
 from urllib.parse import urlencode
 
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.web.rooms.actions.commands import CommandSender
+from ops.web.actions.commands import CommandSender
 from tests.unit.rooms.decisions.test_dated_bookings import TERM, TODAY
 from tests.web.test_public_timetable import PublicSite, campus_with
 

@@ -18,8 +18,8 @@ from ops.web.api.handler_context import ApiContext
 from ops.web.api.openapi import openapi_document
 from ops.web.api.reading import door_sign, events, meetings, requests, rooms
 from ops.web.api.writing import routes as writing
+from ops.web.live.log_follower import LogFollower
 from ops.web.live_updates import LiveUpdateHub
-from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.server import WebApp
 
 

@@ -13,12 +13,12 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms.catalog_file import configured_catalog
 from ops.cluster.grants.model import TOKEN, Grant
+from ops.web.actions.commands import CommandSender
 from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.rooms.actions.commands import CommandSender
-from ops.web.rooms.live.grant_log import FollowedGrantLog
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.live.grant_log import FollowedGrantLog
+from ops.web.live.log_follower import LogFollower
+from ops.web.views.room_map import RoomMapBuilder
 
 STALE_S: Final = 30
 """Refuse calls if no log could be read for this long. Unlike a page, a response cannot show that it is outdated."""

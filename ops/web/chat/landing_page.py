@@ -14,10 +14,10 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import fold_for_search
 from nodes.keys.principals import Principal
+from ops.web.actions.commands import operator_principal
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.actions.commands import operator_principal
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user

@@ -13,8 +13,8 @@ from ops.terminal import time_zone
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.live.log_follower import LogFollower
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import name_sort_key

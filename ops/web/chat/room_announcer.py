@@ -30,9 +30,9 @@ from ops.text.reasons import translated_reason
 from ops.text.requests import release_reason_in_words
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import is_unsatisfiable, release_start_day
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
 from projections.rooms.domain.effects import effect_between
 from projections.rooms.domain.requirements import ANY

@@ -10,47 +10,35 @@ from pathlib import Path
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.grants.model import FEED_PATH
 from ops.web import live_updates
-from ops.web.rooms.actions.commands import CommandSender
-from ops.web.rooms.actions.import_archive import FileStore
-from ops.web.rooms.actions.imports import ImportJob
-from ops.web.rooms.actions.permissions import is_operator_or_auditor, may_request_rooms
-from ops.web.rooms.actions.unconfirmed_corrections import CorrectionPreviews
-from ops.web.rooms.actions.uploads import Uploads
-from ops.web.rooms.live.cluster_status import ClusterStatusCache
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.live.log_verification import LogVerifier
-from ops.web.rooms.live.overviews import publish_hourly_ticks
-from ops.web.rooms.pages import (
-    access,
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.import_archive import FileStore
+from ops.web.actions.imports import ImportJob
+from ops.web.actions.permissions import is_operator_or_auditor, may_request_rooms
+from ops.web.actions.unconfirmed_corrections import CorrectionPreviews
+from ops.web.actions.uploads import Uploads
+from ops.web.live.cluster_status import ClusterStatusCache
+from ops.web.live.log_follower import LogFollower
+from ops.web.live.log_verification import LogVerifier
+from ops.web.live.overviews import publish_hourly_ticks
+from ops.web.rooms.pages import today
+from ops.web.rooms.pages.administration import access, log, system_status, term_dates, terms
+from ops.web.rooms.pages.bookings import (
     booking,
-    calendars,
-    correction_preview,
-    corrections,
     dismissal,
     edit_booking,
-    example_files,
-    file_downloads,
-    import_undo,
-    imports,
-    log,
     meeting_changes,
     new_request,
     offers,
-    public_timetable,
     request_actions,
     request_page,
     requests,
-    rooms,
-    system_status,
-    term_dates,
-    terms,
-    today,
-    utilization,
-    week,
 )
+from ops.web.rooms.pages.room_changes import correction_preview, corrections
+from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
+from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
 from ops.web.rooms.views.links import BOOKING_PATH
-from ops.web.rooms.views.room_map import RoomMapBuilder, publish_history_update
 from ops.web.server import NavigationEntry, WebApp
+from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
 
 def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:

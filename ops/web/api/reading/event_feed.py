@@ -22,7 +22,7 @@ from es.errors import EsError
 from es.log.lmdb_log import has_log
 from ops.log.reader import open_log_readonly
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from projections.rooms.history.export import EventExporter
 
 WINDOW_EVENTS: Final = 30_000

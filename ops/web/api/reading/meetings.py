@@ -31,7 +31,7 @@ from ops.web.api.reading.common_parameters import (
     select_term,
 )
 from ops.web.forked_workers import ForkedWorkerPool
-from ops.web.rooms.views.feed_cache import MEDIA_TYPE, preload_calendar_library
+from ops.web.views.feed_cache import MEDIA_TYPE, preload_calendar_library
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running

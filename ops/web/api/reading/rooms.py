@@ -15,7 +15,7 @@ from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error
 from ops.web.api.reading.common_parameters import AsOf, TermState, resolve_filter_names, select_term
-from ops.web.rooms.views.time_input import parse_times_input
+from ops.web.views.time_input import parse_times_input
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name

@@ -24,6 +24,7 @@ from ops.services.corrections import CorrectionBuilder
 from ops.services.effect_records import SectionEffect, effect_records
 from ops.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import today
+from ops.web.actions.commands import operator_principal
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, invalid_field_error
@@ -46,7 +47,6 @@ from ops.web.api.writing.fields import (
 from ops.web.api.writing.previews import preview_command
 from ops.web.api.writing.replies import Receipt, plain_reason, require_result, to_api_receipt, wait_until_readable
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
-from ops.web.rooms.actions.commands import operator_principal
 from projections.rooms import commands
 from projections.rooms.commands import (
     CONFLICT,

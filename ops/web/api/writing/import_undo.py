@@ -9,10 +9,10 @@ import msgspec
 from msgspec import Meta
 
 from ops.text.translations import get_translations
+from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
-from ops.web.rooms.actions.import_undo import may_undo_import, preview_undo, send_undo
 from projections.rooms.commands import TERM_CLOSED
 from projections.rooms.queries.import_changes import Obstacle, UndoAction, import_changes
 from projections.rooms.queries.undo import UndoRefused

@@ -7,10 +7,10 @@ from starlette.concurrency import run_in_threadpool
 from nodes.rooms.wire.schema import Res
 from ops.services.correction_effects import BookingCommand, DryRun
 from ops.terminal.time_zone import today
+from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import unavailable_error
 from ops.web.api.writing.replies import refusal_error
-from ops.web.rooms.actions.dry_runs import dry_run_in_child
 
 
 async def preview_command(api: ApiContext, command: BookingCommand) -> DryRun:

@@ -19,6 +19,7 @@ from ops.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.effect_records import SectionEffect, effect_records
 from ops.services.server_requests import command_to_request, ignored_start_date_warning
 from ops.terminal.time_zone import today
+from ops.web.actions.commands import operator_principal
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, invalid_field_error
@@ -27,7 +28,6 @@ from ops.web.api.writing.previews import preview_command
 from ops.web.api.writing.replies import Receipt, plain_reason, require_result, to_api_receipt, wait_until_readable
 from ops.web.api.writing.requests import RequestPath, RequestResult, faculty_id_from_path
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
-from ops.web.rooms.actions.commands import operator_principal
 from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
 from projections.rooms.domain.effects import Booking
 from projections.rooms.history import store

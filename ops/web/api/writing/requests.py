@@ -21,6 +21,7 @@ from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import utc_datetime
 from ops.text.effects import summarize_meetings
 from ops.text.translations import get_translations
+from ops.web.actions.commands import wait_for_request_number
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
@@ -47,7 +48,6 @@ from ops.web.api.writing.replies import (
     to_api_receipt,
     wait_until_readable,
 )
-from ops.web.rooms.actions.commands import wait_for_request_number
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX

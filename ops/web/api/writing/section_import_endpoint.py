@@ -13,13 +13,13 @@ from msgspec import Meta
 
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.rooms import principals
+from ops.web.actions.imports import requestable_faculties
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
 from ops.web.api.writing.section_import_job import SectionImport
 from ops.web.api.writing.section_list_parser import SectionList, cell_text
 from ops.web.api.writing.section_results import ImportResult
-from ops.web.rooms.actions.imports import requestable_faculties
 from projections.rooms.commands import TERM_CLOSED
 
 WAIT_S: Final = 19.0

@@ -17,14 +17,14 @@ from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import get_translations
+from ops.web.actions.commands import operator_principal, sender_for_user
+from ops.web.actions.import_sender import ImportSender
+from ops.web.actions.imports import ImportJob, changeable_faculties, may_change_existing_requests
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unauthorized_error, unavailable_error
 from ops.web.api.writing.replies import refusal_error, wait_until_readable
 from ops.web.api.writing.section_list_parser import Section, parse_section_list
 from ops.web.api.writing.section_results import ImportResult, build_import_result
-from ops.web.rooms.actions.commands import operator_principal, sender_for_user
-from ops.web.rooms.actions.import_sender import ImportSender
-from ops.web.rooms.actions.imports import ImportJob, changeable_faculties, may_change_existing_requests
 from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.planning.import_options import ListContext

@@ -1,8 +1,8 @@
-"""Request handlers, one module per page.
+"""Request handlers, one module per page, grouped by subject.
 
 To add a page:
 
-1. Write a module with a `routes` function in `ops/web/rooms/pages`, such as `utilization.py`, and a template in
+1. Write a module with a `routes` function in `ops/web/rooms/pages`, such as `today.py`, and a template in
    `ops/web/rooms/templates`. Decorate an endpoint that writes a file with `download`, and one that lists a whole term
    with `render_page_in_worker`. Both run in a forked child, so they must not change anything. Live elements are shared
    between viewers, so they must not show the person's name.

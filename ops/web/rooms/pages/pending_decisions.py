@@ -8,9 +8,9 @@ from urllib.parse import urlencode
 
 from ops.text.today import closure_in_words, section_problem_in_words
 from ops.text.translations import Translations
+from ops.web.actions.commands import REOPEN, operator_principal
+from ops.web.actions.permissions import is_operator_or_auditor, principal_for_faculty
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.actions.commands import REOPEN, operator_principal
-from ops.web.rooms.actions.permissions import is_operator_or_auditor, principal_for_faculty
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
 

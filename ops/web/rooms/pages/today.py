@@ -18,17 +18,17 @@ from ops.terminal import time_zone
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import operator_principal
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.live.overviews import OverviewCache
-from ops.web.rooms.pages.first_steps import first_steps
-from ops.web.rooms.pages.new_request import bookable_faculties
+from ops.web.actions.commands import operator_principal
+from ops.web.live.log_follower import LogFollower
+from ops.web.live.overviews import OverviewCache
+from ops.web.rooms.pages.administration.first_steps import first_steps
+from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.views.links import free_rooms_url
-from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability
 from projections.rooms.queries.overview import Overview, current_term, nearest_day

@@ -87,7 +87,7 @@ def describe_room_problems(
 
 
 def prefilled_form_url(lifecycle: RequestLifecycle) -> str:
-    """Return the URL of the request form (`ops.web.rooms.pages.new_request`), prefilled from this request."""
+    """Return the URL of the request form (`ops.web.rooms.pages.bookings.new_request`), prefilled from this request."""
     params = {
         "facultad": lifecycle.faculty_id,
         "programa": lifecycle.program,

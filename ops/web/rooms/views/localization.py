@@ -18,7 +18,7 @@ from ops.text.diagnostics import diagnostic_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent

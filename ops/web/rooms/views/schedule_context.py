@@ -11,10 +11,10 @@ from starlette.requests import Request
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
 from ops.web.rooms.views.links import url_with_query
-from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import Audience, BlockBuilder
 from ops.web.rooms.views.week_grid import grid_extent_for
 from ops.web.server import translations_for
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import DatedSchedule

@@ -13,7 +13,7 @@ from starlette.requests import Request
 
 from ops.services.booking_editor import BookingEditor
 from ops.terminal.time_zone import now, today
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none, parse_minutes_or_none
 from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url
 from ops.web.server import translations_for

@@ -18,9 +18,9 @@ from ops.config.directory import config_in_force
 from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 from ops.services.calendars.calendar_sections import select_feed_sections, select_sections
 from ops.terminal.time_zone import set_display_zone
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages import calendars
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.schedules import calendars
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Amendment, Change, CloseTerm, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.periods import Period

@@ -15,8 +15,8 @@ from nodes.imports.requests import TermDetails, read_requests
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import ReadOptions, copy_file_with_rooms
 from ops.text.translations import get_translations
-from ops.web.rooms.actions import import_archive
-from ops.web.rooms.actions.import_archive import FileStore, ImportFile
+from ops.web.actions import import_archive
+from ops.web.actions.import_archive import FileStore, ImportFile
 from projections.rooms.commands import Amendment, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements

@@ -3,7 +3,7 @@ import asyncio
 import pytest
 
 from nodes.config.cluster import single_host_config
-from ops.web.rooms.actions.commands import AT_ONCE, CommandSender
+from ops.web.actions.commands import AT_ONCE, CommandSender
 
 
 def test_commands_that_fail_free_their_slots(tmp_path):

@@ -21,10 +21,10 @@ from ops.web.api.tokens import READ_ONLY, create_token
 from ops.web.authentication import UserSessions
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
+from ops.web.live.log_follower import LogFollower
 from ops.web.rooms import app as rooms_app
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import build_asgi_app
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -113,7 +113,7 @@ class Site:
 @pytest.fixture(autouse=True)
 def set_clock(monkeypatch):
     monkeypatch.setattr(ApiContext, "require_current_data", lambda _: None)  # no process follows a log here
-    monkeypatch.setattr("ops.web.rooms.live.log_verification.LogVerifier.verify_if_stale", lambda _: None)
+    monkeypatch.setattr("ops.web.live.log_verification.LogVerifier.verify_if_stale", lambda _: None)
     monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
     return lambda moment: monkeypatch.setenv("AULARIO_NOW", moment)
 

@@ -12,7 +12,7 @@ from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.meetings import CalendarQuery, MeetingQuery, get_calendar, list_meetings
 from ops.web.api.reading.requests import RequestFilters, list_requests
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import CloseTerm
 from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
 

@@ -10,7 +10,7 @@ from ops.terminal import time_zone
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, Campus
 
 ZONE = ZoneInfo("America/New_York")

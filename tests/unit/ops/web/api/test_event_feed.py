@@ -9,7 +9,7 @@ from nodes.config.cluster import single_host_config
 from ops.web.api import handler_context
 from ops.web.api.problems import ApiError
 from ops.web.api.reading import event_feed
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from projections.rooms.history.export import EventExporter
 from tests.unit.ops.web.rooms.test_log_follower import a_history, store, until
 

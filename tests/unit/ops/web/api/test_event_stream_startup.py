@@ -9,7 +9,7 @@ from ops.web.api.app import ENDPOINTS
 from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.tokens import READ_ONLY, create_token
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from tests.unit.ops.command import aulario
 
 STREAM = "text/event-stream"

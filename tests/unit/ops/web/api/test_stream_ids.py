@@ -14,7 +14,7 @@ from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.reading.events import EventQuery, EventReaders, list_events
 from ops.web.api.tokens import READ_ONLY, create_token
-from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.live.log_follower import LogFollower
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
 from tests.waiting import WITHIN_S

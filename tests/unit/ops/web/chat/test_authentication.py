@@ -25,10 +25,10 @@ from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
 from ops.web.chat.send_deduplication import SendDeduplicator
 from ops.web.chat.websocket_session import SharedChatState
+from ops.web.live.log_follower import LogFollower
 from ops.web.rooms import app as rooms_part
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import build_asgi_app
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver

@@ -14,8 +14,8 @@ from ops.text.translations import get_translations
 from ops.web.chat import program_schedule as module
 from ops.web.chat.program_schedule import ProgramScheduleCache, ScheduleDay
 from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.live.log_follower import LogFollower
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges

@@ -13,7 +13,7 @@ from nodes.imports.requests import read_requests
 from nodes.imports.rooms import read_rooms
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web.authentication import UserSessions
-from ops.web.rooms.pages.first_steps import TRIAL_REQUESTS_MAX
+from ops.web.rooms.pages.administration.first_steps import TRIAL_REQUESTS_MAX
 from projections.rooms.commands import CloseTerm, OpenTerm
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times

@@ -20,8 +20,8 @@ from nodes.config.cluster import ClusterConfig, single_host_config
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
 from ops.log.update_stream import PORTION_BATCHES
-from ops.web.rooms.live import log_follower as module
-from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
+from ops.web.live import log_follower as module
+from ops.web.live.log_follower import HistoryUpdate, LogFollower
 from projections.rooms.commands import CorrectPlacements, SetTermDates
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory

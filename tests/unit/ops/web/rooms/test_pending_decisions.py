@@ -8,7 +8,7 @@ from nodes.config.cluster import single_host_config
 from nodes.rooms.principals import principal
 from ops.text.translations import get_translations
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.live.overviews import OverviewCache
+from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.pending_decisions import pending_decision_groups, user_faculty_ids
 from projections.rooms.commands import Amendment
 from projections.rooms.queries.overview import overview_of

@@ -6,8 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from nodes.config.cluster import single_host_config
-from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.live.log_follower import LogFollower
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CloseTerm
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

@@ -12,7 +12,7 @@ import pytest
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.services.correction_effects import build_exact_amendment
 from ops.web.authentication import UserSessions
-from ops.web.rooms.pages import day as day_module
+from ops.web.rooms.pages.schedules import day as day_module
 from projections.rooms.commands import CloseTerm, PlacementChange, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times

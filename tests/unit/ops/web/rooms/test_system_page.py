@@ -16,7 +16,7 @@ from nodes.config.web_interfaces import web_interfaces
 from nodes.process.exporter import HttpExporter
 from ops.lab.scratch_directory import find_free_base_port
 from ops.text.translations import get_translations
-from ops.web.rooms.pages.system_status import latency_cells
+from ops.web.rooms.pages.administration.system_status import latency_cells
 from tests.unit.ops.web import test_dated_views
 from tests.unit.rooms.decisions.test_dated_bookings import Campus
 

@@ -1,0 +1,259 @@
+"""Send users' commands to the cluster, and check their permissions."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from functools import partial
+from typing import Any, Final, TypeVar
+
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+
+from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.allow_list_watcher import AllowListWatcher
+from nodes.rooms import principals
+from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import PlacementsRequest, ProgramRequest, RegistrarAnswer, Res
+from nodes.transport.curve import security_of
+from nodes.transport.sockets import Context, context
+from ops.cluster.grants.model import GrantRefused
+from ops.services.sender import Sender
+from ops.services.server_requests import ask_primary, is_unanswered, with_attribution
+from ops.services.submit import ask_faculty
+from ops.web.authentication import SignedInUser
+from ops.web.live.log_follower import LogFollower
+from ops.web.views.room_map import RoomCell
+from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
+from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
+from projections.rooms.directory.commands import INVALID_GRANT
+from projections.rooms.history.store import CONFIRMED, HELD
+from projections.rooms.queries.placements import RoomClosure
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
+
+AT_ONCE: Final = 32
+PATIENCE_S: Final = 1.0
+"""How long a page waits for the cluster's reply before it reports the result as pending and retries."""
+SETTLE_PATIENCE_S: Final = 5.0
+"""The same for administrative commands. Their pages do not retry by themselves, so they wait out a failover."""
+
+MOVE, SWAP, CLOSE, REOPEN = "mover", "cambiar", "cerrar", "reabrir"
+"""The kinds of correction, as they appear in URLs."""
+
+TOO_MANY: Final = "TOO_MANY"
+"""A code used only by the pages, for a correction with more changes than one message can hold."""
+
+CHANGED: Final = "CHANGED"
+"""A code used only by the pages, for a form that displayed allocations that have changed since."""
+
+Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
+
+
+def operator_principal(person: SignedInUser | None) -> Principal | None:
+    """Return the operator principal that the user may act as, or None."""
+    return None if person is None else person.operator
+
+
+def allowed_corrections(
+    person: SignedInUser | None, cell: RoomCell, closures: Iterable[RoomClosure] = ()
+) -> Sequence[str]:
+    """Return the corrections that the user may apply to a room, which may be closed for part of the term."""
+    actions_by_state = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
+    reopening = (REOPEN,) if cell.state != CLOSED and any(closure.room == cell.room.id for closure in closures) else ()
+    return () if operator_principal(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
+
+
+def principal_for_release(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
+    """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
+    faculty = principals.faculty(lifecycle.faculty_id)
+    if lifecycle.result != CONFIRMED or person is None:
+        return None
+    return operator_principal(person) or (faculty if person.may_act_as(faculty) else None)
+
+
+def may_amend_request(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
+    """Return whether the user may amend the enrollment or meeting times of a request."""
+    return principal_for_release(person, lifecycle) is not None
+
+
+def refusal_if_too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
+    """Return the refusal of a correction that has more changes than one message can hold, or None."""
+    is_too_large = len(correction.changes) > PLACEMENT_CHANGES_MAX
+    return Res(correction.transaction_id, INVALID, TOO_MANY) if is_too_large else None
+
+
+def parse_displayed_seq(form: FormData, follower: LogFollower) -> int:
+    """Return the event whose state a form displayed (its field `visto`), or the newest if the form names none.
+
+    Raises HTTPException if the read model does not have that event.
+    """
+    posted_seq, newest = str(form.get("visto", "")), follower.history.seq
+    if not posted_seq:
+        return newest
+    if not (posted_seq.isdecimal() and len(posted_seq) <= len(str(newest)) and int(posted_seq) <= newest):
+        raise HTTPException(400)
+    return int(posted_seq)
+
+
+async def wait_for_request_number(
+    follower: LogFollower, faculty_id: int, transaction_id: str, *, held: bool = False
+) -> int | None:
+    """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.
+
+    With `held`, a pending proposal is sufficient.
+    """
+
+    def find_request_number() -> int | None:
+        for lifecycle in follower.requests.find_by_id(transaction_id):
+            if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
+                return lifecycle.number
+        return None
+
+    await follower.wait_until(lambda: find_request_number() is not None)
+    return find_request_number()
+
+
+def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
+    """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
+    if not config.logged.is_active:
+        return Sender()
+    assert person is not None, "only a signed-in person can send a command"
+    return Sender(follower.primary.principal, person.attribution, follower.primary.connect())
+
+
+class CommandSender:
+    """Send commands to the cluster without blocking the event loop.
+
+    Requests for rooms use the interface's `DirectClient`. Every other command has its own thread and socket, in one
+    ZeroMQ context that is created on first use. `wait_s` is how long to wait for a reply, if that should be longer than
+    a page waits.
+    """
+
+    def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
+        self._config, self._reply_timeout_s = config, wait_s
+        self._follower = follower
+        self._zmq_context: Context | None = None
+        self._allow_list: AllowListWatcher | None = None
+        self._in_flight_commands: dict[Hashable, asyncio.Future[Any]] = {}
+
+    async def send_room_request(
+        self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None], person: SignedInUser | None
+    ) -> Res | None:
+        """Send a request for rooms and return the result.
+
+        None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
+        request is sent. Raises KeysError, GrantRefused, or any exception from `on_start`.
+        """
+        sender, role = sender_for_user(self._config, self._follower, person), principals.program(faculty_id)
+        request = with_attribution(request, sender.attribution_for_role(role))
+
+        def ask_faculty_process(sockets: Context) -> Res:
+            security = security_of(self._config, role, self._allow_list)
+            endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
+            response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
+            return response
+
+        def start_request() -> asyncio.Future[Res]:
+            if sender.client is None:
+                return self._start_thread(ask_faculty_process)
+            return asyncio.wrap_future(sender.client.submit(faculty_id, request))
+
+        return await self._send_unless_in_flight((faculty_id, request), start_request, on_start)
+
+    async def send_admin_command(
+        self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
+    ) -> RegistrarAnswer | None:
+        """Send an administrative command to the servers as `principal`, and return the reply or None, like
+        `send_room_request`.
+
+        After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
+        """
+        if isinstance(request, PlacementsRequest) and (refusal := refusal_if_too_large(request)):
+            return refusal
+        answer = await self._ask_primary(principal, request, on_start, person, SETTLE_PATIENCE_S)
+        assert not isinstance(answer, Proposal), "only a request for rooms gets a proposal"
+        if answer is not None and answer.receipt is not None:
+            await self._follower.wait_for_seq(answer.receipt.seq)
+        return answer
+
+    async def decide(
+        self, faculty_id: int, request: Reserve | Answer, on_start: Callable[[], None], person: SignedInUser | None
+    ) -> Proposal | Res | None:
+        """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty.
+
+        Return the reply, or None if it is not known yet.
+        """
+        reply = await self._ask_primary(principals.faculty(faculty_id), request, on_start, person, PATIENCE_S)
+        assert reply is None or isinstance(reply, Proposal | Res)
+        return reply
+
+    async def _ask_primary(
+        self,
+        role: Principal,
+        request: Request,
+        on_start: Callable[[], None],
+        person: SignedInUser | None,
+        wait_s: float,
+    ) -> ServerAnswer | None:
+        sender = sender_for_user(self._config, self._follower, person)
+        request = with_attribution(request, sender.attribution_for_role(role))
+
+        def send_to_primary(sockets: Context) -> ServerAnswer | None:
+            answer, _ = ask_primary(self._config, request, sender.key_principal_for(role), sockets, self._allow_list)
+            return None if is_unanswered(answer) else answer
+
+        return await self._send_unless_in_flight(
+            (role, request), partial(self._start_thread, send_to_primary), on_start, wait_s
+        )
+
+    async def _send_unless_in_flight(
+        self,
+        key: Hashable,
+        start: Callable[[], asyncio.Future[Result]],
+        on_start: Callable[[], None],
+        wait_s: float = PATIENCE_S,
+    ) -> Result | None:
+        """Start a command unless an identical one is in flight, and wait up to `wait_s` for its reply."""
+        if key not in self._in_flight_commands:
+            if len(self._in_flight_commands) >= AT_ONCE:
+                return None
+            on_start()
+            self._in_flight_commands[key] = start()
+            self._in_flight_commands[key].add_done_callback(lambda _: self._in_flight_commands.pop(key))
+        answer: asyncio.Future[Result] = self._in_flight_commands[key]
+        await asyncio.wait([answer], timeout=max(wait_s, self._reply_timeout_s))
+        reply = answer.result() if answer.done() else None
+        if isinstance(reply, Res) and reply.code == INVALID_GRANT:
+            raise GrantRefused
+        if isinstance(reply, RegistrarAnswer):
+            self._follower.record_receipt(reply.receipt)
+        return reply
+
+    def _refresh_allow_list(self) -> None:
+        """Load or update the public keys. Reading them all for each command would take longer than the command."""
+        if self._allow_list is not None:
+            self._allow_list.refresh()
+        elif self._config.security == CURVE:
+            self._allow_list = AllowListWatcher(self._config.keys)
+
+    def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
+        self._refresh_allow_list()
+        loop = asyncio.get_running_loop()
+        answer: asyncio.Future[Result] = loop.create_future()
+        self._zmq_context = sockets = self._zmq_context or context()
+
+        def send_and_set_result() -> None:
+            try:
+                result = send(sockets)
+            except Exception as error:  # noqa: BLE001 - an unresolved future would occupy its slot forever
+                loop.call_soon_threadsafe(answer.set_exception, error)
+            else:
+                loop.call_soon_threadsafe(answer.set_result, result)
+
+        threading.Thread(
+            target=send_and_set_result, daemon=True
+        ).start()  # daemon: a pending reply must not delay shutdown
+        return answer

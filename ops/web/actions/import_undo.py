@@ -1,0 +1,59 @@
+"""Plan and carry out the undo of an import, for the page and the API."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import cache, partial
+from itertools import groupby, islice
+from typing import Final
+
+from starlette.concurrency import run_in_threadpool
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.principals import principal
+from nodes.rooms.wire.schema import Res
+from ops.services.imports.import_undo import UndoPlan, UndoStep, plan_undo
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.dry_runs import call_with_state_in_child
+from ops.web.actions.permissions import principal_for_faculty
+from ops.web.authentication import SignedInUser
+from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.import_changes import ImportChange, ImportChanges
+
+STEPS_AT_ONCE: Final = 8
+
+
+def may_undo_import(person: SignedInUser | None, imported: ImportChanges) -> bool:
+    return all(principal_for_faculty(person, faculty_id) is not None for faculty_id in imported.faculty_ids)
+
+
+async def preview_undo(
+    config: ClusterConfig, history: RequestHistory, imported: ImportChanges, person: SignedInUser | None
+) -> UndoPlan | None:
+    """Plan an undo for a user who `may_undo_import`. Return None if no local log is readable."""
+    actors = {faculty_id: str(principal_for_faculty(person, faculty_id)) for faculty_id in imported.faculty_ids}
+    planner = partial(plan_undo, imported=imported, actors=actors)
+    return await run_in_threadpool(call_with_state_in_child, config, history.head, planner)
+
+
+async def send_undo(
+    sender: CommandSender, plan: UndoPlan, import_id: str, on_start: Callable[[], None], person: SignedInUser | None
+) -> list[ImportChange] | None:
+    """Send a plan's steps, and return the outcome of every change. Return None if the servers stopped answering."""
+    record_once, refused = cache(on_start), list[ImportChange]()
+
+    async def send_step(step: UndoStep) -> bool:
+        answer = await sender.send_admin_command(
+            principal(step.command.actor), step.request(import_id), record_once, person
+        )
+        refused.extend(step.refused_changes(answer))
+        return answer is not None and not (isinstance(answer, Res) and answer.status == UNAVAILABLE)
+
+    for command_type, steps in groupby(plan.steps, key=lambda step: type(step.command)):
+        # Only a correction both frees and takes rooms, so only corrections depend on each other.
+        while batch := list(islice(steps, 1 if command_type is CorrectPlacements else STEPS_AT_ONCE)):
+            if not all(await asyncio.gather(*map(send_step, batch))):
+                return None
+    return plan.all_changes(refused)

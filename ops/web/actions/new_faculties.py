@@ -1,0 +1,63 @@
+"""Create the faculties that an uploaded file names but the cluster does not have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from uuid import uuid4
+
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.requests import RequestImport
+from nodes.rooms.wire.messages import DirectoryRequest
+from nodes.rooms.wire.schema import Res
+from ops.services.imports.new_faculties import plan_new_faculties
+from ops.web.actions.commands import CommandSender, operator_principal
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.live.log_follower import LogFollower
+from projections.rooms.commands import ACCEPTED
+
+
+class UnknownFaculties:
+    """The unknown faculties of an uploaded file.
+
+    `read` parses the file with the given faculty names. `error` says why the last attempt to add them failed.
+    """
+
+    def __init__(
+        self,
+        config: ClusterConfig,
+        follower: LogFollower,
+        parsed_file: RequestImport,
+        read: Callable[[Mapping[int, str]], RequestImport],
+    ) -> None:
+        self._config, self._follower, self._parse_file = config, follower, read
+        self._unknown_names = parsed_file.unknown_faculties
+        self.offer = plan_new_faculties(config, list(follower.history.faculties), self._unknown_names)
+        self.error: str | None = None
+
+    def __bool__(self) -> bool:
+        return bool(self.offer.names or self.offer.typos)
+
+    async def add_offered_faculties(
+        self, commands: CommandSender, person: SignedInUser, confirmed_names: Collection[str], people: UserSessions
+    ) -> bool:
+        """Add the offered faculties and the `confirmed_names` typos, as an operator. Return whether that succeeded."""
+        operator = operator_principal(person)
+        assert operator is not None
+        offer = plan_new_faculties(self._config, self._follower.history.faculties, self._unknown_names, confirmed_names)
+        self.error = offer.error
+        if offer.can_add:
+            note = partial(people.record_in_audit_trail, person, "added faculties", faculties=offer.names)
+            answer = await commands.send_admin_command(
+                operator, DirectoryRequest(str(uuid4()), offer.to_directory_change), note, person
+            )
+            if answer is None:
+                self.error = "no primary answered"
+            elif isinstance(answer, Res) and answer.status != ACCEPTED:
+                self.error = answer.reason or answer.status
+        return self.error is None
+
+    def reparse_file(self) -> tuple[RequestImport, UnknownFaculties | None]:
+        """Parse the file with the cluster's current faculties, and return those that are still unknown. Blocks."""
+        parsed_file = self._parse_file(self._config.faculty_names())
+        return parsed_file, UnknownFaculties(self._config, self._follower, parsed_file, self._parse_file) or None

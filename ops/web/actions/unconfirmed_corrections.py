@@ -1,0 +1,134 @@
+"""Keep corrections between their preview and their confirmation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.wire.schema import Res
+from ops.services.correction_effects import require_previewed_outcome
+from ops.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
+from ops.services.term_dates import find_term_calendar
+from ops.terminal.time_zone import today
+from ops.text.corrections import section_state_in_words
+from ops.web.actions.commands import CHANGED, refusal_if_too_large
+from ops.web.actions.dry_runs import dry_run_in_child
+from ops.web.actions.uploads import Uploads
+from ops.web.live.log_follower import LogFollower
+from ops.web.server import translations_for
+from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.placements import PlacedSection
+
+PATH: Final = "/aulas/corregir"
+
+AMEND, FIND_ROOM, UNDO = "modificar", "buscar", "deshacer"
+"""Further kinds of correction, which do not start from the room map."""
+
+CANCEL_MEETING, MOVE_MEETING, RESCHEDULE_MEETING, UNDO_MEETING = "cancelar", "trasladar", "reprogramar", "revertir"
+RESTORE_MEETING: Final = "restaurar"
+"""The kinds of correction that start from a meeting on a booking's page."""
+
+NO_PREVIEW: Final = "NO_PREVIEW"
+"""A code used only by the pages, for a preview that failed because no local log is readable."""
+
+
+class CorrectionOrigin(NamedTuple):
+    """Where a correction was entered: its kind, the rooms, section or event for its title, and the page's URL.
+
+    `panel_url` is set if it started from a booking's page, and leads to that page after the change.
+    `previous_panel_url` leads to it before the change, and so after an undo.
+    """
+
+    kind: str
+    subject: str
+    url: str
+    panel_url: str = ""
+    previous_panel_url: str = ""
+
+
+@dataclass(slots=True)
+class PendingCorrection:
+    """A previewed correction.
+
+    - `command`: names every room, so that the servers apply what the preview showed
+    - `seq`: the event whose state the preview showed
+    - `is_sent`: whether an attempt with an unknown outcome may have been applied
+    - `result_seq`: None until the servers accept it; then its event, or 0 if nothing had to change
+    - `ignored_today`: whether an older server applied it to past meetings too
+    """
+
+    origin: CorrectionOrigin
+    command: CorrectPlacements
+    seq: int
+    calendar: TermCalendar | None
+    before: Mapping[SectionKey, PlacedSection]
+    sections: Sequence[BookingEffect]
+    alternatives: Mapping[SectionKey, Sequence[Room]]
+    is_sent: bool = False
+    result_seq: int | None = None
+    ignored_today: bool = False
+
+
+class CorrectionPreviews:
+    """Preview corrections, and store them and their conflicts under keys that appear in URLs."""
+
+    def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
+        self._config, self._history = config, follower.history
+        self.pending: Uploads[PendingCorrection] = Uploads()
+        self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
+
+    async def preview(self, origin: CorrectionOrigin, command: CorrectPlacements) -> Response | Res:
+        """Dry-run a correction. Return the redirect to its preview, or the refusal that it would get."""
+        if refusal := refusal_if_too_large(command):
+            return refusal
+        history = self._history
+        seq, calendar = history.seq, find_term_calendar(history, command.term, {})
+        old_sections = sections_in_correction(history, command) if command.term in history.terms else {}
+        result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head, today())
+        if result is None:
+            return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
+        if (answer := result.refusal) is not None:
+            return Res(command.transaction_id, answer.status, answer.code, answer.reason)
+        pending_correction = PendingCorrection(
+            origin=origin,
+            command=require_previewed_outcome(command, result),
+            seq=seq,
+            calendar=calendar,
+            before=old_sections,
+            sections=result.effects,
+            alternatives=result.alternatives,
+        )
+        key = self.pending.store(pending_correction)
+        return RedirectResponse(f"{PATH}/{key}", 303)
+
+    def redirect_if_changed_since(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
+        """Return a redirect to `url` that shows both states, if a correction's sections changed after event `seq`."""
+        if not (result := find_concurrent_changes(self._history, command, seq)):
+            return None
+        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.store(result)})
+        return RedirectResponse(f"{url}{'&' if '?' in url else '?'}{query}", 303)
+
+    def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:
+        """Return the name, earlier state and current state of each section in the conflict that the URL names."""
+        translate, result = (
+            translations_for(request),
+            self._conflicts.get(request.query_params.get("cambios", "")) or (),
+        )
+        return [
+            (
+                old_section.names[0],
+                section_state_in_words(old_section, translate),
+                section_state_in_words(new_section, translate),
+            )
+            for old_section, new_section in result
+        ]

@@ -1,0 +1,1 @@
+"""Pages for terms, access, the log and the state of the cluster."""

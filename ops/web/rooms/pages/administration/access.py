@@ -1,0 +1,239 @@
+"""The page *Access*: sign-in links, sessions, API tokens and calendar feeds.
+
+/sistema/accesos                 everything, for operators
+/sistema/accesos?persona=NAME    a person's links and what they created, with the form that removes them
+/sistema/programas               the same page for every user; others than operators see only their own tokens
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
+
+from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import URL, FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text, find_name_error, normalize_nfc
+from nodes.config.cluster import HOST, ClusterConfig
+from nodes.keys.public_keys import KeysError
+from nodes.rooms import principals
+from nodes.rooms.principals import Principal
+from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, Grant
+from ops.text.translations import Translations
+from ops.web.actions.commands import operator_principal
+from ops.web.actions.revocations import revoke_grants
+from ops.web.api import tokens
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forms import read_form
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import LOCAL_ONLY, SIGN_IN, current_user
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.people import known_people
+
+PATH: Final = "/sistema/accesos"
+TOKENS_PATH: Final = "/sistema/programas"
+LINKS_MAX: Final = 1_000
+NAME_CHARS_MAX: Final = 80
+OPERATOR, READER, COORDINATOR = "operador", "lector", "coordinador"
+"""The values of the form's field `rol`."""
+
+
+class _NewLink(NamedTuple):
+    name: str
+    url: str
+    code: str
+
+
+def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute]:
+    """Return the routes of the page."""
+
+    def role_in_words(link: Grant, translate: Translations) -> str:
+        if not link.keys:
+            return translate("access.key_revoked")
+        owner = link.principals[0]
+        if owner.kind != "faculty":
+            return translate(f"access.roles.{OPERATOR if owner.kind == 'operator' else READER}")
+        return translate("access.coordinator_of", faculty=config.faculty_names().get(int(owner.name), owner.name))
+
+    def render_access_page(
+        request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any
+    ) -> Response:
+        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        available = set(people.local_principals())
+        faculties = {
+            str(faculty_id): name
+            for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
+            if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
+        }
+        grants = _manageable_grants(person, people)[::-1]
+        defaults: dict[str, Any] = {
+            "links": [grant for grant in grants if grant.kind == LINK],
+            "tokens": [grant for grant in grants if grant.kind == TOKEN],
+            "feeds": [grant for grant in grants if grant.kind == FEED],
+            "is_operator": operator_principal(person) is not None,
+            "role_of": lambda link: role_in_words(link, translate),
+            "is_unlogged": people.grants.is_unlogged,
+            "faculties": faculties,
+            "grantable": _grantable_principals(person),
+            "name_max": NAME_CHARS_MAX,
+            "token_name_max": tokens.NAME_CHARS_MAX,
+            "link_days": LINK_DAYS,
+            "session_days": SESSION_DAYS,
+            "is_local": request.url.hostname in (HOST, "localhost", "::1"),
+            "is_timetable_public": config.web.public_timetable,
+            "errors": {},
+            "link": None,
+            "name": "",
+            "role": COORDINATOR,
+            "faculty": "",
+            "secret": None,
+            "token_name": "",
+            "chosen": [str(tokens.READ_ONLY)],
+        }
+        return render_template(request, template, status, **defaults | values)
+
+    def show_access_page(request: Request) -> Response:
+        _require_operator(request)
+        if not (name := normalize_nfc(request.query_params.get("persona", ""))):
+            return render_access_page(request)
+        grants = get_site_context(request).people.grants.list_valid_grants()
+        own = [grant for grant in grants if _is_link_of_person(grant, name)]
+        created = [grant for grant in grants if grant.creator == name and grant not in own]
+        values = {"whose": name, "own": own, "created": created, "has_acted": name in known_people(history)}
+        return render_access_page(request, 200, "rooms/access_person.html", **values)
+
+    def create_or_revoke_links(request: Request, form: FormData) -> Response:
+        _require_operator(request)
+        if "retira" in form:
+            name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
+            # The person's page shows what remains, including anything that they created while the form was open.
+            return _revoke_selected_grants(
+                request, lambda grant: _is_link_of_person(grant, name) or grant.id in selected, persona=name
+            )
+        if "revoca" in form:
+            return _revoke_selected_grants(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
+        return create_link(request, form)
+
+    def create_link(request: Request, form: FormData) -> Response:
+        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        name = clean_text(str(form.get("nombre", "")))
+        role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
+        if role not in (OPERATOR, READER, COORDINATOR):
+            raise HTTPException(400)
+        errors = {}
+        if find_name_error(name) or len(name) > NAME_CHARS_MAX:
+            errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
+        elif len(people.grants.list_valid_grants(LINK)) >= LINKS_MAX:
+            errors["nombre"] = translate("access.too_many", limit=LINKS_MAX)
+        if role == COORDINATOR and faculty not in map(str, config.faculty_names()):
+            errors["facultad"] = translate("access.no_faculty")
+        elif role != COORDINATOR and faculty:  # the operator may believe that the link is limited to this faculty
+            errors["facultad"] = translate("access.needless_faculty")
+        if not errors:
+            try:
+                code = people.create_named_link(person, name, _principals_for_role(role, faculty, person, people))
+            except KeysError:
+                errors["rol"] = translate("access.no_key")
+            else:  # a redirect would put the code in a URL that servers log
+                url = f"{request.url.scheme}://{request.headers['host']}{SIGN_IN}#{code}"
+                return render_access_page(request, link=_NewLink(name, url, code))
+        return render_access_page(request, 400, name=name[:NAME_CHARS_MAX], role=role, faculty=faculty, errors=errors)
+
+    def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
+        if "revoca" not in form:
+            return create_token(request, str(form.get("nombre", "")).strip(), list(map(str, form.getlist("como"))))
+        people = get_site_context(request).people
+        named = tokens.find_tokens_by_name(people, str(form["revoca"]))
+        if named and not any(token in named for token in _manageable_grants(_require_user(request), people)):
+            raise HTTPException(403)
+        return _revoke_selected_grants(request, lambda grant: grant in named)
+
+    def create_token(request: Request, name: str, chosen: list[str]) -> Response:
+        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        grantable = _grantable_principals(person)
+        if not grantable.keys() >= set(chosen):
+            raise HTTPException(403)
+        if not chosen:
+            return render_access_page(
+                request, 400, token_name=name, chosen=[], errors={"como": translate("tokens.no_principal")}
+            )
+        try:
+            token = tokens.create_token(people, name, [grantable[text] for text in chosen], person)
+        except tokens.TokenRefused as error:
+            errors = {"token": translate(error.key, **error.values)}
+            return render_access_page(request, 400, token_name=name, chosen=chosen, errors=errors)
+        except KeysError as error:
+            raise HTTPException(403, str(error)) from None
+        people.record_in_audit_trail(person, "created an API token", token=name, principals=chosen)
+        return render_access_page(request, secret=token.secret)  # a redirect would put the token in a URL
+
+    def show_tokens(request: Request) -> Response:
+        return render_access_page(request)
+
+    async def handle_post(request: Request) -> Response:
+        change = create_or_revoke_links if request.scope["path"] == PATH else create_or_revoke_tokens
+        return await run_in_threadpool(change, request, await read_form(request))
+
+    return [
+        Route(PATH, show_access_page),
+        Route(PATH, handle_post, methods=["POST"]),
+        Route(TOKENS_PATH, show_tokens),
+        Route(TOKENS_PATH, handle_post, methods=["POST"]),
+    ]
+
+
+def _revoke_selected_grants(request: Request, is_selected: Callable[[Grant], bool], **query: str) -> Response:
+    person, people = _require_user(request), get_site_context(request).people
+    is_shared = revoke_grants(people, person, list(filter(is_selected, _manageable_grants(person, people))))
+    url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
+    return RedirectResponse(url.include_query_params(**query), 303)
+
+
+def _is_link_of_person(grant: Grant, name: str) -> bool:
+    return grant.kind == LINK and grant.name == name
+
+
+def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant]:
+    """Return the grants that a person may see and revoke: all for an operator, otherwise their own tokens."""
+    if operator_principal(person):
+        return people.grants.list_valid_grants()
+    return (
+        []
+        if person.grant
+        else [token for token in people.grants.list_valid_grants(TOKEN) if token.creator == person.audit_name]
+    )
+
+
+def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
+    if person.grant and not operator_principal(person):
+        return {}  # a token would outlast the link
+    return {str(principal): principal for principal in person.speaks_as if principal.kind in ROLES}
+
+
+def _require_user(request: Request) -> SignedInUser:
+    person = current_user(request)
+    assert person is not None, "this page requires a session"
+    return person
+
+
+def _require_operator(request: Request) -> None:
+    if operator_principal(current_user(request)) is None:
+        raise HTTPException(403)
+
+
+def _principals_for_role(role: str, faculty: str, creator: SignedInUser, people: UserSessions) -> Sequence[Principal]:
+    """Return the principals whose keys a link of this role is tied to."""
+    if role == COORDINATOR:
+        # Programs request rooms, and the faculty changes and cancels them.
+        return principals.faculty(int(faculty)), principals.program(int(faculty))
+    if role == READER:
+        auditors = (identity for identity in people.local_principals() if identity.kind == "auditor")
+        return (next(auditors, Principal("auditor", "local")),)
+    operator = operator_principal(creator)
+    assert operator is not None, "only an operator gets here"
+    return (operator,)

@@ -1,0 +1,53 @@
+"""The steps that prepare a term: its rooms, its dates and its courses."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+from typing import Final, NamedTuple
+
+from ops.web.actions.commands import operator_principal
+from ops.web.authentication import SignedInUser
+from ops.web.rooms.views.links import url_with_query
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.history.store import RequestHistory
+
+TRIAL_REQUESTS_MAX: Final = 20
+"""A term with more requests than this has its courses, even if programs sent them one at a time."""
+
+
+class Step(NamedTuple):
+    """A step, named by its translation key. `example` is the name of its example file in a URL, if it has one."""
+
+    name: str
+    url: str
+    is_done: bool
+    example: str = ""
+
+
+def first_steps(
+    person: SignedInUser | None, history: RequestHistory, map_builder: RoomMapBuilder, term: str
+) -> Sequence[Step]:
+    """Return all steps of an open term while any of them remains. Only operators can take them."""
+    is_closed = term in history.terms and history.terms[term].closed_seq is not None
+    if is_closed or operator_principal(person) is None:
+        return ()
+    query = {"periodo": term}
+    steps = [
+        Step("rooms", url_with_query("/periodos", query), not map_builder.has_sample_rooms(term), example="aulas"),
+        Step("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
+        Step("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
+    ]
+    return () if all(step.is_done for step in steps) else steps
+
+
+def has_courses(history: RequestHistory, term: str) -> bool:
+    """Return whether a term has an imported section, or more requests than someone would make as a trial."""
+    indexes = set()
+    for index, parameters in history.wishes.parameters_of_term(term):
+        if parameters.fit is not None and parameters.fit.origin:
+            return True
+        indexes.add(index)
+    # Requests with equal parameters share an index. The term's are usually the newest.
+    requests = filter(indexes.__contains__, reversed(history.wish))
+    return len(list(islice(requests, TRIAL_REQUESTS_MAX + 1))) > TRIAL_REQUESTS_MAX

@@ -1,0 +1,307 @@
+"""/registro: the event list, the room map as of any event, and the result of verifying the log."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from ops.terminal.options import pasteable_command
+from ops.terminal.output import XLSX
+from ops.text.actors import actor_in_words
+from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
+from ops.text.effects import schedule_changes_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from ops.web.actions.commands import operator_principal
+from ops.web.actions.permissions import principal_for_faculty, principal_for_undo
+from ops.web.live.log_follower import LogFollower
+from ops.web.live.log_verification import LogVerifier
+from ops.web.rooms.pages.administration.log_filters import LogFilters
+from ops.web.rooms.views.downloads import table_download_response
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.localization import KINDS, event_in_words, release_start_day
+from ops.web.server import render_template, run_download_in_worker, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
+from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.queries.event_log import LogEvent
+from projections.rooms.queries.import_changes import import_of_event
+from projections.rooms.queries.request_schedules import (
+    Revision,
+    closure_updates,
+    revisions_at,
+    revisions_of,
+    schedule_of,
+)
+
+PATH: Final = "/registro"
+DENIED: Final = "Denied"
+CORRECTED: Final = "Corrected"
+EVENTS: Final = 25
+"""The number of events per page."""
+REQUESTS_NAMED: Final = 3
+"""The number of requests whose changes a row of the list describes."""
+
+MOVES_HEADS: Final = (
+    "request.program",
+    "week.group",
+    "rooms.hours",
+    "request.faculty",
+    "log.room_before",
+    "log.room_now",
+)
+
+
+class DescribedEvent(NamedTuple):
+    """An event with its translated description and actor."""
+
+    event: LogEvent
+    what: str
+    who: str
+
+
+class EventListRow(NamedTuple):
+    """A row in the list of events. `omitted` counts the changed requests that `changes` leaves out."""
+
+    described: DescribedEvent
+    changes: Sequence[str]
+    omitted: int
+
+
+class RoomsAtEvent(NamedTuple):
+    """The room map as of an event. `term` is None if no term had been opened yet.
+
+    - `changed`: the ids of the rooms that the event changed
+    - `changes`: translated descriptions of those changes
+    - `has_moves`: whether the event is a correction that moved or released rooms
+    """
+
+    described: DescribedEvent
+    hash: str | None
+    term: str | None
+    buildings: Sequence[MapBuilding]
+    changed: Collection[str]
+    changes: Sequence[str]
+    has_moves: bool = False
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[BaseRoute]:
+    """Return the routes of the log page."""
+
+    async def show_log_page(request: Request) -> Response:
+        verifier.verify_if_stale()
+        params, translate, last = request.query_params, translations_for(request), follower.history.seq
+        filters = LogFilters(params, follower.history, translate)
+        events = filters.matching_events(_parse_optional_int(params.get("antes", "")), EVENTS + 1)
+        seq = _parse_event_number(params.get("evento", str(last)), last, translate)
+        return render_template(
+            request,
+            "rooms/log.html",
+            last=last,
+            seq=seq,
+            kinds=KINDS,
+            filters=filters,
+            faculties=ordered_faculties(follower.history.faculties, follower.history),
+            events=[_event_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
+            day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
+            older=events[EVENTS - 1].seq if len(events) > EVENTS else None,
+            address=filters.url_prefix(PATH),
+            after=await _room_map_at_event(seq, follower, map_builder, translate) if seq else None,
+            proof=verifier.worst_result(),
+            is_proving=verifier.is_verifying,
+            verify_command=_format_verify_command(verifier),
+            may_undo=principal_for_undo(current_user(request), follower.history, seq) is not None,
+            import_id=_undoable_import_id(request, follower, seq),
+        )
+
+    @run_download_in_worker
+    def download_moves(request: Request) -> Response:
+        """Serve a download that lists the old and new room of each request that a correction moved."""
+        translate = translations_for(request)
+        seq = _parse_event_number(request.query_params.get("evento", ""), follower.history.seq, translate)
+        rows = [
+            (
+                lifecycle.program,
+                lifecycle.group,
+                hours_in_words(revision.after.times, translate),
+                lifecycle.faculty,
+                room,
+                destination or "",
+                dates_in_words(dated_times, translate),
+            )
+            for revision in revisions_at(follower.history, seq)
+            for room, destination, dated_times in revision.moves
+            if (lifecycle := follower.requests.lifecycle_of(revision.request)) is not None
+        ]
+        headings = [
+            translate(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))
+        ]
+        return table_download_response(
+            f"{translate('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows]
+        )
+
+    async def start_verification(_request: Request) -> Response:
+        verifier.verify_if_stale(now=True)
+        return RedirectResponse(PATH, 303)
+
+    return [
+        Route(PATH, show_log_page),
+        Route(f"{PATH}.{XLSX}", download_moves),
+        Route(f"{PATH}/comprobar", start_verification, methods=["POST"]),
+    ]
+
+
+def _undoable_import_id(request: Request, follower: LogFollower, seq: int) -> str | None:
+    """Return the id of the import that an event belongs to, if the user may change the event's request."""
+    person, event = current_user(request), follower.log.event(seq)
+    lifecycle = follower.requests.lifecycle_of(event.request) if event and event.request else None
+    actor = operator_principal(person) if lifecycle is None else principal_for_faculty(person, lifecycle.faculty_id)
+    return None if actor is None else import_of_event(follower.history, seq)
+
+
+def _parse_optional_int(text: str) -> int | None:
+    return int(text) if text.isdecimal() and len(text) < 16 else None
+
+
+def _parse_event_number(text: str, last: int, translate: Translations) -> int:
+    seq = _parse_optional_int(text.strip())
+    if seq is None or not min(1, last) <= seq <= last:
+        raise HTTPException(404, translate("log.no_event", event=text[:40], last=last))
+    return seq
+
+
+def _describe_event(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
+    who = actor_in_words(follower.history, event.seq, event.actor, translate)
+    return DescribedEvent(event, event_in_words(event, follower, translate), who)
+
+
+def _event_list_row(
+    event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations
+) -> EventListRow:
+    """Describe an event and, for a correction, its first changes that match the filters."""
+    described = _describe_event(event, follower, translate)
+    if event.type != CORRECTED:
+        principals = event.body.get("principals")  # of a new link or token
+        return EventListRow(described, [", ".join(principals)] if principals else (), 0)
+    history = follower.history
+    updates = list(closure_updates(history, event.body["term"], event.seq))
+    updates = [update for update in updates if update.room == filters.room] or updates
+    changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
+    numbers = list(filters.subject.revised_requests(event.seq))
+    for number in numbers[:REQUESTS_NAMED]:
+        revisions = [revision for revision in revisions_of(history, number) if revision.seq == event.seq]
+        changes += _revisions_in_words(revisions, follower, translate)
+    return EventListRow(described, changes, len(numbers[REQUESTS_NAMED:]))
+
+
+def _format_verify_command(verifier: LogVerifier) -> str | None:
+    worst = verifier.worst_result()
+    return None if worst is None else pasteable_command("log verify", (worst.log,))
+
+
+async def _room_map_at_event(
+    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, translate: Translations
+) -> RoomsAtEvent:
+    event = follower.log.event(seq)
+    assert event is not None, "the caller validated the event number"
+    described, digest, term = (
+        _describe_event(event, follower, translate),
+        await follower.batch_hash_at(seq),
+        _term_of_event(event, follower),
+    )
+    if term is None:
+        return RoomsAtEvent(described, digest, None, (), (), ())
+    room_map = map_builder.get_room_map(term, seq)
+    changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
+
+    revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
+    moves = [move for revision in revisions for move in revision.moves]
+    changed_rooms.update(update.room for update in updates)
+    changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
+    sentences += closure_updates_in_words(updates, translate)
+    sentences += _revisions_in_words(revisions, follower, translate)
+    sentences += _breaks_in_words(event, translate)
+    sentences += _dismissals_in_words(follower, seq, translate)
+
+    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
+    if release_start_day(event, follower.history, translate):
+        for effect in effects_of_event(follower.history, seq):
+            changed_rooms.update(room for room, _ in effect.removed if room)
+            sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, translate)]
+    elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
+        # A room that is booked by the hour usually keeps its state, so the states do not show this change.
+        rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
+        changed_rooms.update(rooms)
+        sentences = [translate("log.by_hour", rooms=abbreviate_room_ids(rooms))]
+    return RoomsAtEvent(
+        described,
+        digest,
+        term,
+        buildings=group_rooms_by_building(room_map, translate),
+        changed=changed_rooms,
+        changes=sentences,
+        has_moves=bool(moves),
+    )
+
+
+def _room_state_changes(
+    follower: LogFollower, room_map: RoomMap, seq: int, translate: Translations
+) -> tuple[set[str], list[str]]:
+    """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
+    previous_states = {cell.room.id: cell.state for cell in follower.campus.rooms(room_map.term, seq - 1)}
+    changed_rooms, counts = set(), Counter[str]()
+    for cell in room_map.cells:
+        if cell.room.id not in previous_states:
+            counts["log.opened"] += 1
+        elif previous_states[cell.room.id] != cell.state:
+            counts[f"log.became.{cell.state}"] += 1
+            changed_rooms.add(cell.room.id)
+    return changed_rooms, [translate(key, count=count) for key, count in counts.items()]
+
+
+def _dismissals_in_words(follower: LogFollower, seq: int, translate: Translations) -> Iterator[str]:
+    history = follower.history
+    for row, dismissed_seq in history.dismissed.items():
+        if dismissed_seq == seq and (lifecycle := follower.requests.lifecycle_of(history.decided[row])):
+            yield translate("log.dismissed", program=lifecycle.display_label)
+
+
+def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
+    for first, last, name in event.body.get("pauses", ()):
+        yield translate(
+            "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
+        )
+
+
+def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, translate: Translations) -> Iterator[str]:
+    for revision in revisions:
+        lifecycle = follower.requests.lifecycle_of(revision.request)
+        assert lifecycle is not None, "every revision belongs to a request"
+        name = " / ".join(lifecycle.names)
+        for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
+            yield f"{name}: {phrase}"
+        for move in revision.moves:
+            if move.to is None and move.when.covers_all_times:
+                yield translate("log.given_back", program=name, room=move.room)
+            else:
+                yield f"{name}: {move_in_words(move, translate)}"
+
+
+def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:
+    """Return the term that an event belongs to, falling back to the last term opened before it."""
+    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
+    if lifecycle is not None:
+        return lifecycle.term
+    if event.body.get("term") is not None:
+        return str(event.body["term"])
+    opened = [term.name for term in follower.campus.terms() if term.opened_seq <= event.seq]
+    return opened[-1] if opened else None

@@ -1,0 +1,143 @@
+"""/periodos/fechas: set the first and last day of a term, and add or remove breaks."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Final
+from urllib.parse import urlencode
+from uuid import uuid4
+
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text
+from nodes.rooms.wire.schema import DatesRequest, Res
+from ops.text.dates import date_range_in_words
+from ops.text.effects import schedule_changes_in_words
+from ops.text.refusals import translate_refusal
+from ops.text.translations import Translations
+from ops.web.actions.commands import CommandSender, operator_principal
+from ops.web.authentication import UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.first_steps import first_steps
+from ops.web.rooms.views.links import BOOKING_PATH, url_with_query
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.commands import SetTermDates
+from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
+from projections.rooms.events import TermDated
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import effects_of_event
+
+PATH: Final = "/periodos/fechas"
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+    """Return the routes of the page that edits a term's dates."""
+
+    def require_editable_term(request: Request) -> str:
+        if operator_principal(current_user(request)) is None:
+            raise HTTPException(403)
+        term = request.query_params.get("periodo", map_builder.default_term)
+        if term not in map_builder.terms():
+            raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
+        return term
+
+    async def show_dates_form(
+        request: Request, error: str | None = None, form_values: FormData | None = None
+    ) -> Response:
+        term, translate = require_editable_term(request), translations_for(request)
+        calendar = map_builder.calendar(term)
+        breaks = [
+            (term_break, date_range_in_words(term_break.first, term_break.last, translate))
+            for term_break in (calendar.breaks if calendar else ())
+        ]
+        effects = [
+            (effect.name, list(schedule_changes_in_words(effect, translate)))
+            for effect in _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
+        ]
+        return render_template(
+            request,
+            "rooms/term_dates.html",
+            200 if error is None else 400,
+            term=term,
+            calendar=calendar,
+            breaks=breaks,
+            error=error,
+            typed=form_values or {},
+            is_saved="hecho" in request.query_params and not error,
+            effects=effects,
+            steps=first_steps(current_user(request), follower.history, map_builder, term),
+            action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
+        )
+
+    async def save_dates(request: Request) -> Response:
+        term, form, translate, person = (
+            require_editable_term(request),
+            await read_form(request),
+            translations_for(request),
+            current_user(request),
+        )
+        operator = operator_principal(person)
+        assert person is not None and operator is not None, "checked by term_in"
+        change = _dates_request_from_form(term, form)
+        try:  # The servers check this too, but explain it only in English.
+            changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
+        except InvalidDates as error:
+            return await show_dates_form(request, _describe_date_error(error, translate), form)
+        sessions: UserSessions = request.state.people
+        answer = await sender.send_admin_command(
+            operator, change, partial(sessions.record_in_audit_trail, person, "set term dates", term=term), person
+        )
+        if answer is None:
+            return await show_dates_form(request, translate("terms.unknown"), form)
+        if isinstance(answer, Res):
+            refusal = translate_refusal(answer.reason, translate) or translate.table("refused").get(answer.code or "")
+            return await show_dates_form(
+                request, refusal or translate("refused.other", code=answer.code or answer.status), form
+            )
+        if booking_url := _booking_url(request):
+            return RedirectResponse(booking_url, 303)
+        event = {"evento": answer.receipt.seq} if answer.receipt else {}
+        return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
+
+    return [Route(PATH, show_dates_form), Route(PATH, save_dates, methods=["POST"])]
+
+
+def _booking_url(request: Request) -> str:
+    """Return the URL of the booking form that asked for the dates, or "" if the user came from elsewhere."""
+    url = request.query_params.get("volver", "")
+    return url if url.startswith(f"{BOOKING_PATH}?") else ""
+
+
+def _effects_of_date_change(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
+    """Return the effects of the event that the URL names, if it changed a term's dates."""
+    seq = int(seq_text) if seq_text.isdecimal() and len(seq_text) <= len(str(history.seq)) else 0
+    note = history.event_summary(seq) if 0 < seq <= history.seq else None
+    return effects_of_event(history, seq) if note is not None and note.type == TermDated.__name__ else []
+
+
+def _dates_request_from_form(term: str, form: FormData) -> DatesRequest:
+    """Build the request for whichever of the page's three forms was posted."""
+    form_values = {name: clean_text(str(value)) for name, value in form.items()}
+    change = DatesRequest(str(uuid4()), term)
+    if "quita" in form_values:
+        return change._replace(drops=(form_values["quita"],))
+    if "pausa" in form_values:
+        first = form_values.get("inicio", "")
+        return change._replace(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
+    return change._replace(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
+
+
+def _describe_date_error(error: InvalidDates, translate: Translations) -> str:
+    if isinstance(error, InvalidCalendar):
+        return translate(f"term_dates.invalid.{error.code}", **error.values)
+    return translate("term_dates.invalid.date")

@@ -1,0 +1,276 @@
+"""/periodos: list, open, choose and close terms, and replace their room lists."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Final, NamedTuple
+from uuid import uuid4
+
+from starlette.concurrency import run_in_threadpool
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text, find_name_error
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.rooms import RoomImport, read_rooms
+from nodes.rooms.wire.messages import DirectoryRequest
+from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
+from ops.text.dates import date_range_in_words
+from ops.text.diagnostics import diagnostics_in_words
+from ops.text.room_ranges import TO
+from ops.web.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
+from ops.web.actions.import_archive import FileStore
+from ops.web.actions.uploads import FileReview, Uploads
+from ops.web.authentication import UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
+from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
+from ops.web.rooms.views.localization import (
+    import_error_in_words,
+    redirect_with_refusal,
+    sheet_names_from_form,
+    translate_column_mapping,
+)
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.commands import ACCEPTED
+from projections.rooms.directory.events import CurrentTermChosen
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.catalog_preview import preview_catalog, requests_losing_rooms
+from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
+
+PATH: Final = "/periodos"
+SHOWN_CHANGES: Final = 12
+SEPARATOR: Final = "\t"
+"""Separates a room's old and new id in a form field. Ids cannot contain it."""
+
+
+class TermRow(NamedTuple):
+    """A row in the list of terms. Closed rooms are not counted, and rooms shared by the hour count as taken."""
+
+    name: str
+    rooms: int
+    taken: int
+    state: str
+    calendar: TermCalendar | None
+
+
+class CatalogUpload(NamedTuple):
+    """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it."""
+
+    term: str
+    name: str
+    found: RoomImport
+    transaction_id: str
+    review: FileReview
+
+
+def build_routes(
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    sender: CommandSender,
+    faculties: Callable[[], Mapping[int, str]],
+    store: FileStore,
+) -> Sequence[BaseRoute]:
+    """Return the routes of the term pages. `faculties` returns the current faculty names by id."""
+    uploads: Uploads[CatalogUpload] = Uploads()
+    chooser = ColumnChooser(ROOM_FILES)
+
+    async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
+        linked_term = request.query_params.get("periodo", "")
+        context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
+        context["files"] = await downloadable_files(request, store)
+        term_rows = [_term_row(name, follower, map_builder) for name in reversed(map_builder.terms())]
+        return render_template(
+            request,
+            "rooms/terms.html",
+            status,
+            terms=term_rows,
+            date_range=partial(date_range_in_words, translate=translations_for(request)),
+            usual=map_builder.default_term,
+            choices=[row.name for row in term_rows if row.state != "closed"]
+            if follower.history.directory.is_active
+            else [],
+            is_sample=map_builder.has_sample_rooms(map_builder.default_term),
+            is_operator=operator_principal(current_user(request)) is not None,
+            **context,
+        )
+
+    async def upload_room_list(request: Request) -> Response:
+        """Parse an uploaded room list and redirect to its preview."""
+        form, translate = await read_form(request, accepts_file=True), translations_for(request)
+        term, file = clean_text(str(form.get("periodo", ""))), await chooser.read_uploaded_file(request, form)
+        show_again = partial(
+            show_terms_page, request, 400, typed=term, sheets=sheet_names_from_form(form), columns=form.get("columnas")
+        )
+        if find_name_error(term):
+            return await show_again(error=translate("terms.wrong_name"))
+        if file is None:
+            return await show_again(error=translate("lists.no_file"))
+        try:
+            room_import = await run_in_threadpool(
+                read_rooms, file.data, columns=file.columns, sheets=file.sheets, faculties=faculties()
+            )
+        except InvalidImportFile as invalid:
+            error = f"{file.name}: {import_error_in_words(invalid, translate)}"
+            return await chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
+        key = uploads.store(
+            CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.store_for_review(file, room_import))
+        )
+        return RedirectResponse(f"{PATH}/lista/{key}", 303)
+
+    async def preview_room_list(request: Request) -> Response:
+        upload, translate = uploads.get(request.path_params["key"]), translations_for(request)
+        if upload is None:
+            raise HTTPException(404, translate("lists.gone"))
+        history, room_import = follower.history, upload.found
+        old_rooms = history.terms[upload.term].catalog.current_rooms if upload.term in history.terms else ()
+        effects = None if room_import.catalog is None else preview_catalog(history, upload.term, room_import.catalog)
+        losing = () if room_import.catalog is None else requests_losing_rooms(history, upload.term, room_import.catalog)
+        return render_template(
+            request,
+            "rooms/room_list.html",
+            upload=upload,
+            columns=translate_column_mapping(room_import.columns, translate),
+            buildings=_building_rows(room_import.rooms),
+            effects=effects,
+            seq=history.seq,
+            losing=list(map(follower.requests.lifecycle_of, losing)),
+            changes=_summarize_room_changes(old_rooms, room_import.rooms, effects.renamed if effects else {})
+            if old_rooms
+            else (),
+            notes=diagnostics_in_words(room_import.notes, translate),
+            problems=diagnostics_in_words(room_import.problems, translate),
+            is_operator=operator_principal(current_user(request)) is not None,
+        )
+
+    async def apply_room_list(request: Request) -> Response:
+        form, upload, person = await read_form(request), uploads.get(request.path_params["key"]), current_user(request)
+        operator = operator_principal(person)
+        if upload is None or upload.found.catalog is None:
+            raise HTTPException(404, translations_for(request)("lists.gone"))
+        if operator is None or person is None:
+            raise HTTPException(403)
+        names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
+        renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
+        losing = partial(requests_losing_rooms, follower.history, upload.term, upload.found.catalog, renamed_rooms)
+        displayed = losing(parse_displayed_seq(form, follower))
+        if not set(losing()) <= set(displayed):
+            return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
+        rooms = tuple(upload.found.catalog.current_rooms)
+        command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.record_in_audit_trail, person, "gave a term its rooms", term=command.term)
+        answer = await sender.send_admin_command(operator, command, note, person)
+        if answer is None or isinstance(answer, Res):
+            return redirect_with_refusal(request.url.path, answer, translations_for(request))
+        return RedirectResponse(f"/aulas?periodo={upload.term}", 303)
+
+    async def show_close_term_form(request: Request) -> Response:
+        name = request.query_params.get("periodo", "")
+        term = _term_row(name, follower, map_builder) if name in follower.history.terms else None
+        if term is None:
+            raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
+        return render_template(
+            request,
+            "rooms/close_term.html",
+            term=term,
+            groups=len(follower.campus.timed_requests(name)),
+            id=request.query_params.get("id") or str(uuid4()),
+            is_wrong="mal" in request.query_params,
+        )
+
+    async def close_term(request: Request) -> Response:
+        form, person = await read_form(request), current_user(request)
+        name, typed_name = str(form.get("periodo", "")), clean_text(str(form.get("nombre", "")))
+        operator = operator_principal(person)
+        if operator is None or person is None:
+            raise HTTPException(403)
+        url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
+        if typed_name != name:
+            return RedirectResponse(str(url.include_query_params(mal=1)), 303)
+        sessions: UserSessions = request.state.people
+        command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
+        answer = await sender.send_admin_command(
+            operator, command, partial(sessions.record_in_audit_trail, person, "closed a term", term=name), person
+        )
+        if answer is None or isinstance(answer, Res):
+            return redirect_with_refusal(str(url), answer, translations_for(request))
+        return RedirectResponse(PATH, 303)
+
+    async def set_current_term(request: Request) -> Response:
+        form, person = await read_form(request), current_user(request)
+        name, operator = str(form.get("periodo", "")), operator_principal(person)
+        if operator is None or person is None:
+            raise HTTPException(403)
+        if name not in map_builder.terms():
+            raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
+        note = partial(request.state.people.record_in_audit_trail, person, "chose the current term", term=name)
+        answer = await sender.send_admin_command(
+            operator, DirectoryRequest(str(uuid4()), CurrentTermChosen(name)), note, person
+        )
+        if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
+            return redirect_with_refusal(PATH, answer, translations_for(request))
+        return RedirectResponse(PATH, 303)
+
+    return [
+        Route(PATH, show_terms_page),
+        Route(f"{PATH}/actual", set_current_term, methods=["POST"]),
+        Route(f"{PATH}/lista", show_terms_page),  # reached by a login or language switch on the upload error page
+        Route(f"{PATH}/lista", upload_room_list, methods=["POST"]),
+        Route(PATH + "/lista/{key}", preview_room_list),
+        Route(PATH + "/lista/{key}", apply_room_list, methods=["POST"]),
+        chooser.build_route(),
+        Route(f"{PATH}/cerrar", show_close_term_form),
+        Route(f"{PATH}/cerrar", close_term, methods=["POST"]),
+    ]
+
+
+def _term_row(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
+    term_history = follower.history.terms.get(term_name)
+    counts = map_builder.get_room_map(term_name).count_by_state()
+    state = "not_begun" if term_history is None else "open" if term_history.closed_seq is None else "closed"
+    total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
+    return TermRow(term_name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(term_name))
+
+
+def _building_rows(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:
+    """Return one row per building: its name, its classrooms, labs and joined rooms, and its capacity range."""
+    counts: dict[str, Counter[str]] = {}
+    seats: dict[str, set[int]] = {}
+    for room in rooms:
+        counts.setdefault(room.building, Counter())["joined" if room.parts else room.kind] += 1
+        seats.setdefault(room.building, set()).add(room.seats)
+    return [
+        (name, count["classroom"], count["lab"], count["joined"], TO.join(map(str, sorted({min(sizes), max(sizes)}))))
+        for (name, count), sizes in zip(counts.items(), seats.values(), strict=True)
+    ]
+
+
+def _summarize_room_changes(
+    old_rooms: Iterable[Room], new_rooms: Iterable[Room], names: Mapping[str, str]
+) -> Sequence[tuple[str, int, str]]:
+    """Summarize the renamed, new, missing and changed rooms as (category, count, first ids).
+
+    `names` maps old room ids to new ones.
+    """
+    old = {names.get(room.id, room.id): room._replace(id=names.get(room.id, room.id)) for room in old_rooms}
+    new = {room.id: room for room in new_rooms}
+    kinds: Mapping[str, Sequence[str]] = {
+        "renamed": [f"{old_id} → {new_id}" for old_id, new_id in names.items()],
+        "new": [name for name in new if name not in old],
+        "missing": [name for name in old if name not in new],
+        "changed": [name for name in new if name in old and new[name] != old[name]],
+    }
+    return [
+        (kind, len(names), ", ".join(names[:SHOWN_CHANGES]) + ("…" if len(names) > SHOWN_CHANGES else ""))
+        for kind, names in kinds.items()
+        if names
+    ]

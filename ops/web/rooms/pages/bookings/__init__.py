@@ -1,0 +1,1 @@
+"""Pages that list, show, make and change bookings."""

@@ -1,0 +1,220 @@
+"""/pedir/aula: the short form that books one chosen room for a date."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Final
+from uuid import uuid4
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.wire.schema import UNKNOWN
+from ops.terminal.time_zone import now, today
+from ops.text.refusals import translate_refusal
+from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
+from ops.web.authentication import UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration import term_dates
+from ops.web.rooms.pages.administration.first_steps import has_courses
+from ops.web.rooms.pages.bookings import new_request
+from ops.web.rooms.views.booking_form import FIELDS, REPETITIONS, BookingForm
+from ops.web.rooms.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
+from ops.web.rooms.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, url_with_query
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.commands import ACCEPTED, NOT_FREE
+from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.meeting_times import DAYS
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.overview import nearest_day
+
+WAITING: Final = f"{BOOKING_PATH}/espera"
+_VALUE_CHARS_MAX: Final = 500
+_CHOSEN_LAST: Final = "titulo", "aula"
+"""The fields whose absence is not reported until the form is submitted."""
+
+
+def build_routes(
+    config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender
+) -> Sequence[BaseRoute]:
+    """Return the routes of the booking form. Every POST redirects, so reloading or going back sends nothing."""
+    history = follower.history
+
+    def select_term(values: Mapping[str, str]) -> str:
+        """Return the stated term, unless it lacks the date and another open term has it."""
+        day, stated = parse_date_or_none(values["fecha"]), values["periodo"]
+        candidates = [stated] if stated in map_builder.terms() else []
+        if candidates and (day is None or map_builder.calendar(stated) is None):
+            return stated
+        candidates += map_builder.terms_for_date(day or today())
+        for term in candidates:
+            if day is not None and (calendar := map_builder.calendar(term)) is not None and day in calendar:
+                return term
+        return candidates[0]
+
+    def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
+        """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
+        day, weekly_url = (
+            parse_date_or_none(values["fecha"]),
+            _room_count_form_url(values, term, map_builder.catalog(term)),
+        )
+        is_operator = operator_principal(current_user(request)) is not None
+        # Someone who chose no date is not interrupted if the term is already in use, or if they cannot set its dates.
+        if day is None and (not is_operator or has_courses(history, term)):
+            return RedirectResponse(weekly_url, 303)
+        booking_url = url_with_query(BOOKING_PATH, values | {"periodo": term})
+        return render_template(
+            request,
+            "rooms/book_undated.html",
+            term=term,
+            room=values["aula"],
+            day=day,
+            is_operator=is_operator,
+            dates_url=url_with_query(term_dates.PATH, {"periodo": term, "volver": booking_url}),
+            weekly_url=weekly_url,
+        )
+
+    async def show_form(request: Request) -> Response:
+        params, translate = request.query_params, translations_for(request)
+        values = _read_form_values(params)
+        term = select_term(values)
+        calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
+        faculties = new_request.bookable_faculties(current_user(request), config, history)
+        # The navigation links here without parameters, also in terms that are allocated by the whole week.
+        is_by_week = not params and map_builder.has_only_all_week_requests(term)
+        if is_closed or is_by_week or not faculties:
+            return RedirectResponse(
+                _room_count_form_url(values, term if params else "", map_builder.catalog(term)), 303
+            )
+        if calendar is None:
+            return ask_for_dates(request, values, term)
+        if not values["id"]:
+            # The URL carries the transaction id, so submitting twice creates only one booking.
+            return _redirect(BOOKING_PATH, _fill_default_times(values, calendar) | {"id": str(uuid4())})
+        if suggested := params.get("sugerida"):
+            start, _, end = suggested.partition("-")
+            return _redirect(BOOKING_PATH, values | {"desde": start, "hasta": end})
+        availability = map_builder.availability(term)
+        faculty_id = _selected_faculty(values, list(faculties), availability.catalog)
+        booking = BookingForm(values, faculty_id, availability, translate)
+        errors = {
+            name: message
+            for name, message in booking.errors.items()
+            if "revisar" in params or values[name] or name not in _CHOSEN_LAST
+        }
+        refusals, until = translate.table("ask.refused"), booking.free_until()
+        return render_template(
+            request,
+            "rooms/book.html",
+            values=values,
+            term=term,
+            booking=booking,
+            errors=errors,
+            faculties=faculties,
+            faculty_id=faculty_id,
+            repetitions=REPETITIONS,
+            until=None if until is None else f"{until // 60}:{until % 60:02}",
+            features=sorted(
+                {label for room in availability.catalog.current_rooms for label in (room.building, *room.labels)}
+            ),
+            day_url=day_url(term, parse_date_or_none(values["fecha"])),
+            refusal=refusals.get(params["rechazo"], refusals["other"]) if "rechazo" in params else None,
+            sent=next(iter(follower.requests.find_by_id(values["id"])), None),
+        )
+
+    async def submit_booking(request: Request) -> Response:
+        values, person, translate = (
+            _read_form_values(await read_form(request)),
+            current_user(request),
+            translations_for(request),
+        )
+        faculties = new_request.bookable_faculties(person, config, history)
+        if person is None or values["facultad"] not in map(str, faculties):
+            raise HTTPException(403)
+        faculty_id, term = int(values["facultad"]), select_term(values)
+        if map_builder.calendar(term) is None or not values["id"]:
+            return _redirect(BOOKING_PATH, values)
+        booking = BookingForm(values, faculty_id, map_builder.availability(term), translate)
+        # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
+        is_retry = booking.room is not None and bool(follower.requests.find_by_id(values["id"]))
+        if booking.errors.keys() - ({"aula"} if is_retry else set()):
+            # On a phone, the rooms and their problem are below the other fields.
+            fragment = "#rooms" if booking.errors.keys() == {"aula"} else ""
+            return RedirectResponse(url_with_query(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
+        sessions: UserSessions = request.state.people
+        note = partial(
+            sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
+        )
+        response = await sender.send_room_request(faculty_id, booking.request(term), note, person)
+        if response is None or response.status == UNKNOWN:
+            return _redirect(WAITING, values)
+        if response.status != ACCEPTED:
+            refusal = {"rechazo": response.code or "other", "detalle": translate_refusal(response.reason, translate)}
+            if response.code == NOT_FREE:
+                refusal = {"rechazo": "JUST_TAKEN"}
+            return _redirect(BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
+        number = await wait_for_request_number(follower, faculty_id, values["id"])
+        if number is None:
+            return _redirect(WAITING, values)
+        day, start, _ = booking.meetings[0]
+        return RedirectResponse(f"{meeting_url(number, day, start)}&reservada=1", 303)
+
+    async def show_waiting_page(request: Request) -> Response:
+        return render_template(
+            request, "rooms/waiting.html", values=_read_form_values(request.query_params), action=BOOKING_PATH
+        )
+
+    return [
+        Route(BOOKING_PATH, show_form),
+        Route(BOOKING_PATH, submit_booking, methods=["POST"]),
+        Route(WAITING, show_waiting_page),
+    ]
+
+
+def _read_form_values(fields: Mapping[str, object]) -> dict[str, str]:
+    return {name: str(fields.get(name, "")).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
+
+
+def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> int:
+    """Return the faculty that the form names, or else the first that may book the chosen room."""
+    room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
+    return min(faculty_ids, key=lambda key: (str(key) != values["facultad"], bool(room & ~catalog.rooms_open_to(key))))
+
+
+def _redirect(path: str, values: dict[str, str]) -> Response:
+    return RedirectResponse(url_with_query(path, values), 303)
+
+
+def _fill_default_times(values: dict[str, str], calendar: TermCalendar) -> dict[str, str]:
+    """Fill in the date and times that a link left out: today, from the next full hour, for one hour."""
+    start = parse_minutes_or_none(values["desde"])
+    if start is None:
+        start = min(max(now().hour + 1, 8), 23) * 60
+    default_day = nearest_day(calendar, today())
+    defaults = {
+        "fecha": str(default_day),
+        "desde": format_time_input(start),
+        "hasta": format_time_input(min(start + 60, DAY_MINUTES)),
+    }
+    return values | {name: values[name] or default for name, default in defaults.items()}
+
+
+def _room_count_form_url(values: Mapping[str, str], term: str, catalog: Catalog) -> str:
+    """Return the URL of the form for numbers of rooms, which also serves terms without dates."""
+    day, start, end = parse_date_or_none(values["fecha"]), values["desde"], values["hasta"].replace("00:00", "24:00")
+    is_lab = any(room.id == values["aula"] and room.kind == LAB for room in catalog.current_rooms)
+    fields = {
+        "periodo": term,
+        "laboratorios" if is_lab else "salones": "1" if values["aula"] else "",
+        "cuando": f"{DAYS[day.weekday()]} {start}-{end}" if day and start and end else "",
+        "puestos": values["personas"],
+        "necesita": ", ".join(filter(None, (values["aula"], values["necesita"]))),
+    }
+    return url_with_query(new_request.PATH, fields)

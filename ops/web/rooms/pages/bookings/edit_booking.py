@@ -1,0 +1,167 @@
+"""/solicitudes/N/cambiar and /solicitudes/N/horas: edit a booking's name, details, enrollment, features and times."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import TEXT_CHARS_MAX, clean_text
+from nodes.imports.cells import split_labels
+from nodes.rooms.wire.schema import Res
+from ops.services.correction_scope import InvalidCorrection
+from ops.text.dates import requested_times_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.translations import Translations
+from ops.web.actions.commands import may_amend_request, parse_displayed_seq
+from ops.web.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.date_fields import InvalidField
+from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
+from ops.web.rooms.views.links import request_url
+from ops.web.rooms.views.localization import refusal_in_words
+from ops.web.rooms.views.selected_meeting import booking_editor_for, require_lifecycle_from_url
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.time_input import parse_times_input
+from projections.rooms.commands import NOT_FREE
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.meeting_times import is_weekly
+from projections.rooms.domain.origin import short_digest
+from projections.rooms.domain.requirements import display_name, section_name
+from projections.rooms.queries.effects import booking_of
+
+NAME, TITLE, ENROLLMENT, FEATURES, TIMES = "nombre", "titulo", "inscritos", "necesita", "cuando"
+_USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "contact"}
+_VALUE_CHARS_MAX: Final = 3_000
+
+
+def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
+    """Return the routes of the form. A GET with values leads straight to the preview, for links that give advice."""
+    history = follower.history
+
+    async def edit_booking(request: Request) -> Response:
+        is_posted, translate = request.method == "POST", translations_for(request)
+        form = await read_form(request) if is_posted else FormData([*request.query_params.multi_items()])
+        lifecycle = require_lifecycle_from_url(request, follower)
+        if not may_amend_request(current_user(request), lifecycle):
+            raise HTTPException(403)
+        editor, url, seq = booking_editor_for(request, follower, lifecycle), request_url(lifecycle.number), history.seq
+        booking, current = editor.booking, _form_values(editor.booking, translate)
+        shown_seq = max(parse_displayed_seq(form, follower), lifecycle.number)
+        shown = _form_values(booking_of(history, lifecycle.number, shown_seq), translate)
+        edited = _edited_values(form, shown, current)
+        # The booking form has one field for both. Until the upgrade is finished, only the title can change.
+        is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
+
+        def render_form(errors: Mapping[str, str], problem: str = "") -> Response:
+            return render_template(
+                request,
+                "rooms/edit_booking.html",
+                400 if errors or problem else 200,
+                lifecycle=lifecycle,
+                values=current | edited,
+                details=_detail_fields(booking),
+                is_named_by_title=is_named_by_title,
+                errors=errors,
+                problem=problem,
+                seq=seq,
+                is_for_dates=booking.calendar is not None and not is_weekly(booking.requirements.times),
+                **scope_template_context(form, booking.calendar, translate, booking.requirements),
+            )
+
+        if not edited:
+            return RedirectResponse(url, 303) if is_posted else render_form({})
+        if outdated := [name for name in edited if current[name] != shown.get(name, "")]:
+            return render_form({name: translate("amend.outdated", value=current[name]) for name in outdated})
+        new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
+        try:
+            command = editor.build_amendment(
+                scope_from_form(form), **_parse_amendment_values(booking, new_name | edited, translate)
+            )
+            editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated
+        except InvalidField as error:
+            return render_form({error.name: error.message})
+        except InvalidCorrection as error:
+            return render_form({}, error.text(translate))
+        reason = "times" if TIMES in edited else "enrollment" if ENROLLMENT in edited else "details"
+        origin = CorrectionOrigin(AMEND, " / ".join(lifecycle.names), f"{url}/cambiar", url, url)
+        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")))
+        if not isinstance(result, Res):
+            return result
+        if result.code == NOT_FREE and TIMES in edited:
+            return render_form({TIMES: translate("amend.no_room")})
+        return render_form({}, refusal_in_words(result, translate))
+
+    return [
+        Route(f"/solicitudes/{{number:int}}/{name}", edit_booking, methods=["GET", "POST"])
+        for name in ("cambiar", "horas")
+    ]
+
+
+def _detail_fields(booking: Booking) -> dict[str, str]:
+    """Return the name of each detail that the form offers, by field."""
+    others = (name for name, _ in booking.requirements.details if name not in _USUAL_DETAILS.values())
+    return _USUAL_DETAILS | {f"detalle-{short_digest(name)}": name for name in others}
+
+
+def _form_values(booking: Booking, translate: Translations) -> dict[str, str]:
+    requirements, details = booking.requirements, dict(booking.requirements.details)
+    times = hours_in_words(requirements.hours, translate)
+    if requirements.weeks and len(booking.dated_times(booking.meetings).occurrences()) == 1:
+        times = requested_times_in_words(requirements.times, booking.calendar, translate)
+    return {
+        NAME: display_name(booking.program, requirements),
+        ENROLLMENT: str(requirements.seats or ""),
+        FEATURES: ", ".join(requirements.needs),
+        TIMES: times,
+        **{field: details.get(name, "") for field, name in _detail_fields(booking).items()},
+    }
+
+
+def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[str, str]) -> dict[str, str]:
+    """Return the fields that the user changed. Only those are sent, so that an open form reverts nobody's change."""
+    edited = {}
+    for name in current.keys() & form.keys():
+        text = clean_text(str(form[name])[:_VALUE_CHARS_MAX])
+        if not text and name in (ENROLLMENT, TIMES):  # these two cannot be removed
+            continue
+        # A link that repeats the enrollment asks for a room of that size. Only the form sends `visto`.
+        is_resent = name == ENROLLMENT and "visto" not in form
+        if is_resent or text not in (clean_text(shown.get(name, "")), clean_text(current[name])):
+            edited[name] = text
+    return edited
+
+
+def _parse_amendment_values(booking: Booking, edited: Mapping[str, str], translate: Translations) -> dict[str, Any]:
+    """Parse the edited fields to arguments of `BookingEditor.build_amendment`. Raises InvalidField."""
+    values: dict[str, Any] = {}
+    detail_fields = _detail_fields(booking)
+    for field in (*detail_fields, NAME):
+        if len(edited.get(field, "")) > TEXT_CHARS_MAX:
+            raise InvalidField(field, translate("amend.too_long", most=TEXT_CHARS_MAX))
+    if details := sorted((name, edited[field]) for field, name in detail_fields.items() if field in edited):
+        values["details"] = tuple(details)
+    if (name := edited.get(NAME)) is not None:
+        values["name"] = "" if name == section_name(booking.program, booking.requirements.group) else name
+    if enrollment := edited.get(ENROLLMENT):
+        if not (enrollment.isdecimal() and len(enrollment) < 9 and 1 <= int(enrollment) <= SEATS_MAX):
+            raise InvalidField(ENROLLMENT, translate("amend.bad_enrollment", most=SEATS_MAX))
+        values["seats"] = int(enrollment)
+    if FEATURES in edited:
+        values["needs"] = tuple(split_labels(edited[FEATURES]))
+    times = parse_times_input(edited.get(TIMES, ""), booking.calendar, translate)
+    if times.problem:
+        raise InvalidField(TIMES, times.problem)
+    if times.dates:
+        values["dates"] = times.dates
+    elif times.hours and times.hours != booking.requirements.hours:
+        values["hours"] = times.hours
+    return values

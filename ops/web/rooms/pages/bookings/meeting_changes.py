@@ -1,0 +1,249 @@
+"""/reunion/mover, horario, cancelar and restaurar: the steps from a booking's page to the preview of a change."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.datastructures import QueryParams
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.rooms.wire.schema import Res
+from ops.services.booking_editor import SelectedMeetings
+from ops.services.correction_scope import InvalidCorrection
+from ops.text.dates import meeting_in_words
+from ops.text.meeting_times import prevent_line_breaks
+from ops.text.translations import Translations
+from ops.web.actions.unconfirmed_corrections import (
+    CANCEL_MEETING,
+    MOVE_MEETING,
+    RESCHEDULE_MEETING,
+    RESTORE_MEETING,
+    CorrectionOrigin,
+    CorrectionPreviews,
+)
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
+from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url
+from ops.web.rooms.views.localization import redirect_with_refusal
+from ops.web.rooms.views.room_choice import suitable_rooms
+from ops.web.rooms.views.selected_meeting import (
+    LATER,
+    SCOPE_FIELD,
+    SelectedMeeting,
+    require_lifecycle_from_url,
+    selected_meeting,
+)
+from ops.web.server import render_template, translations_for
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.meeting_times import DAYS
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.placements import times_by_overlap_count
+from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.events import is_operator
+from projections.rooms.history.store import CONFIRMED
+from projections.rooms.queries.availability import Availability
+
+
+class FreeRoomChoices(NamedTuple):
+    """The free rooms that suit a booking, and those that are too small or lack a feature."""
+
+    suitable: Sequence[Room]
+    others: Sequence[Room]
+
+
+Step = Callable[[Request, SelectedMeeting, SelectedMeetings], Awaitable[Response]]
+
+VERSION_FIELD: Final = "version"
+_TRANSIENT_FIELDS: Final = "vista", "destino", "rechazo", "detalle"
+"""The parameters that are dropped on the way back from a preview to its form."""
+_ERROR_FIELDS: Final = {"in_break": "dia", "no_weekday": "dias"}
+"""The field at which the form for a new time shows an error of the editor, unless that is the start."""
+
+
+def build_routes(
+    follower: LogFollower, map_builder: RoomMapBuilder, previews: CorrectionPreviews
+) -> Sequence[BaseRoute]:
+    """Return the routes that prepare a change. They change nothing: the preview's page confirms it."""
+
+    def require_changeable_meeting(request: Request, *, restores: bool = False) -> SelectedMeeting:
+        lifecycle = require_lifecycle_from_url(request, follower)
+        selected = selected_meeting(request, follower, lifecycle)
+        is_open = lifecycle.result == CONFIRMED or (restores and lifecycle.is_restorable)
+        if selected is None or not (is_open and selected.editor.base.actor):
+            raise HTTPException(403)
+        return selected
+
+    def build_step_route(name: str, step: Step) -> Route:
+        async def handle_step(request: Request) -> Response:
+            selected, params = require_changeable_meeting(request), request.query_params
+            if name != "mover" and not selected.lifecycle.hours:
+                return RedirectResponse(selected.url, 303)
+            editor, includes_later = selected.editor, params.get(SCOPE_FIELD) == LATER
+            try:
+                editor.require_version(params.get(VERSION_FIELD, ""))
+                meetings = editor.select_meeting(
+                    selected.day, selected.start, (), selected.room_id, includes_later=includes_later
+                )
+                return await step(request, selected, meetings)
+            except InvalidCorrection as error:
+                return _redirect_with_error(request, selected, error)
+
+        return Route(f"{MEETING_PATH}/{name}", handle_step)
+
+    async def redirect_to_preview(
+        request: Request, selected: SelectedMeeting, kind: str, command: CorrectPlacements, result_url: str = ""
+    ) -> Response:
+        """Redirect to the preview. `result_url` shows the meeting afterwards, and is set if the step has a form."""
+        translate, back_url = translations_for(request), selected.url
+        if result_url:
+            typed = [item for item in request.query_params.multi_items() if item[0] not in _TRANSIENT_FIELDS]
+            back_url = f"{request.url.path}?{QueryParams(typed)}"
+        subject = " / ".join(selected.editor.section_names)
+        origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
+        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{kind}")))
+        return redirect_with_refusal(back_url, result, translate) if isinstance(result, Res) else result
+
+    async def preview_cancellation(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        return await redirect_to_preview(request, selected, CANCEL_MEETING, meetings.cancel())
+
+    async def preview_restoration(request: Request) -> Response:
+        selected = require_changeable_meeting(request, restores=True)
+        try:
+            command = selected.editor.restore_meeting(selected.day, selected.start)
+        except InvalidCorrection as error:
+            return _redirect_with_error(request, selected, error)
+        return await redirect_to_preview(request, selected, RESTORE_MEETING, command)
+
+    async def move_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        if destination := request.query_params.get("destino"):
+            result_url = meeting_url(selected.lifecycle.number, selected.day, selected.start, destination)
+            return await redirect_to_preview(request, selected, MOVE_MEETING, meetings.move(destination), result_url)
+        times = meetings.times_in_same_room
+        choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, times)
+        choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
+        count = len(selected.editor.booking.dated_times(times).occurrences())
+        context = _template_context(request, selected, meetings)
+        return render_template(request, "rooms/move_meeting.html", choices=choices, count=count, **context)
+
+    async def reschedule_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        editor, params, translate = selected.editor, request.query_params, translations_for(request)
+        values = _time_form_values(meetings, params)
+
+        def render_form(errors: dict[str, str], choices: FreeRoomChoices | None = None) -> Response:
+            return render_template(
+                request,
+                "rooms/reschedule_meeting.html",
+                400 if errors else 200,
+                values=values,
+                calendar=meetings.calendar,
+                weekdays=DAYS if meetings.includes_later and meetings.weekdays else (),
+                errors=errors,
+                choices=choices,
+                **_template_context(request, selected, meetings),
+            )
+
+        if "vista" not in params:
+            return render_form({})
+        try:
+            day = (
+                selected.day
+                if meetings.includes_later
+                else parse_date_in_term("dia", values["dia"], meetings.calendar, translate)
+            )
+            new_meeting = Occurrence(day, *parse_time_range(values["desde"], values["hasta"], translate))
+            weekdays = [index for index, name in enumerate(DAYS) if name in values["dias"]]
+            command = meetings.reschedule(new_meeting, weekdays)
+        except InvalidField as error:
+            return render_form({error.name: error.message})
+        except InvalidCorrection as error:
+            return render_form({_ERROR_FIELDS.get(error.code, "desde"): _error_sentence(error, translate)})
+        added_times = editor.added_times(command)
+        # The servers choose the rooms of a booking that needs several at once, or that no single room can take.
+        if len(times_by_overlap_count(placement.times for placement in editor.booking.placements)) <= 1:
+            choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, added_times)
+            free_ids = {room.id for room in (*choices.suitable, *choices.others)}
+            if free_ids and selected.room_id not in free_ids:
+                if params.get("destino") not in free_ids:
+                    return render_form({}, choices)
+                command = editor.with_destination_room(command, params["destino"])
+        first = next(iter(meetings.calendar.occurrences(added_times)), new_meeting)
+        result_url = meeting_url(selected.lifecycle.number, first.day, first.start)
+        return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, command, result_url)
+
+    steps = (
+        build_step_route("cancelar", preview_cancellation),
+        build_step_route("mover", move_meeting),
+        build_step_route("horario", reschedule_meeting),
+    )
+    return [*steps, Route(f"{MEETING_PATH}/restaurar", preview_restoration)]
+
+
+def _error_sentence(error: InvalidCorrection, translate: Translations) -> str:
+    text = error.text(translate)
+    return text[0].upper() + text[1:] + ("" if text.endswith((".", "?")) else ".")
+
+
+def _redirect_with_error(request: Request, selected: SelectedMeeting, error: InvalidCorrection) -> Response:
+    """Return to the booking's page, which shows the cause and the current state."""
+    query = urlencode({"rechazo": "NOT_CHANGED", "detalle": _error_sentence(error, translations_for(request))})
+    return RedirectResponse(f"{selected.url}&{query}", 303)
+
+
+def _template_context(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> dict[str, Any]:
+    scope = LATER if meetings.includes_later else ""
+    return {
+        "selected": selected,
+        "fields": selected.query_parameters | {SCOPE_FIELD: scope, VERSION_FIELD: selected.editor.version},
+        "includes_later": meetings.includes_later,
+        "when": prevent_line_breaks(meeting_in_words(meetings.occurrence, translations_for(request))),
+        "people": selected.editor.booking.requirements.seats_on(selected.day),
+    }
+
+
+def _free_rooms(
+    availability: Availability, selected: SelectedMeeting, meetings: SelectedMeetings, times: Times
+) -> FreeRoomChoices:
+    """Return the rooms that the selected meetings could have at `times`, which may include their own room."""
+    booking, catalog = selected.editor.booking, availability.catalog
+    free = availability.free_during(times)
+    as_lab = any(placement.as_lab for placement in booking.placements)
+    if selected.rooms:
+        position = catalog.ids.index(selected.room_id)
+        own_times = booking.rooms_during(booking.meetings).get(selected.rooms[0], NEVER)
+        free |= catalog.bits[position] & availability.free_during(times - own_times)
+        as_lab = any(placement.as_lab for placement in booking.placements if placement.room == position)
+    if not is_operator(selected.editor.base.actor):
+        free &= catalog.rooms_open_to(booking.faculty_id)
+    if not as_lab:
+        free &= ~catalog.labs
+    # A booking that asked for one particular room has no such requirement for the next.
+    room_names = {normalize_name(room) for room in catalog.ids}
+    requirements = Requirements(
+        seats=seats_during(booking.requirements, meetings.times_in_same_room, meetings.calendar),
+        needs=tuple(need for need in booking.requirements.needs if normalize_name(need) not in room_names),
+    )
+    suitable = suitable_rooms(catalog, free, requirements)
+    suitable.sort(key=lambda room: as_lab and room.kind != LAB)
+    suitable_ids = {room.id for room in suitable}
+    others = [room for room in reversed(suitable_rooms(catalog, free, ANY)) if room.id not in suitable_ids]
+    return FreeRoomChoices(suitable, others)
+
+
+def _time_form_values(meetings: SelectedMeetings, params: QueryParams) -> dict[str, Any]:
+    """Return the values of the form for a new time: as submitted, or else the current ones."""
+    day, start, end = meetings.occurrence
+    current = {"dia": str(day), "desde": format_time_input(start), "hasta": format_time_input(end)}
+    values: dict[str, Any] = {name: params.get(name, text).strip()[:20] for name, text in current.items()}
+    is_submitted = "desde" in params
+    values["dias"] = params.getlist("dias") if is_submitted else [DAYS[weekday] for weekday in meetings.weekdays]
+    return values

@@ -1,0 +1,351 @@
+"""/pedir: the form for requesting rooms."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from hashlib import sha256
+from typing import Any, Final
+from urllib.parse import urlencode
+from uuid import uuid4
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text, find_name_error
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.cells import split_labels
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from ops.services.imports.term_for_import import inherit_denied_row_origin
+from ops.services.new_requests import apply_date_range
+from ops.services.server_requests import build_hold_request, known_program_id
+from ops.services.submit import were_hours_ignored
+from ops.text.dates import requested_times_in_words
+from ops.text.placements import closures_in_words
+from ops.text.refusals import translate_refusal
+from ops.text.translations import Translations
+from ops.web.actions.commands import CommandSender, wait_for_request_number
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.bookings import requests
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.room_choice import suitable_rooms
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
+from ops.web.views.time_input import TimeInput, parse_times_input
+from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, parse_week_ranges, week_texts, weeks_in
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import NamedTexts, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_status import FREE
+
+PATH: Final = "/pedir"
+WAITING: Final = f"{PATH}/espera"
+HOLD_PATH: Final = f"{PATH}/antes"
+HOLD_WAITING: Final = f"{HOLD_PATH}/espera"
+
+FIT: Final = ("puestos", "necesita", "prefiere")
+"""The form fields for room requirements."""
+
+FIELDS: Final = (
+    "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
+    "entendido", "tambien", "desde", "hasta", "detalles", "repite",
+)  # fmt: skip
+"""`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
+repeated, `tambien` has the names of its cross-listed sections, separated by tabs, `desde` and `hasta` its days,
+and `detalles` the name and text of each detail, also separated by tabs. `repite` is its number, if a list made it."""
+
+VALUE_CHARS_MAX: Final = 3_000
+"""The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
+
+
+def build_routes(
+    config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, command_sender: CommandSender
+) -> Sequence[BaseRoute]:
+    """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
+
+    def selected_term(values: Mapping[str, str]) -> str:
+        return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.default_term
+
+    def parse_time_input(values: Mapping[str, str], translate: Translations) -> TimeInput:
+        calendar = map_builder.calendar(selected_term(values))
+        time_input = parse_times_input(values["cuando"], calendar, translate)
+        if time_input.dates and values["semanas"]:
+            return time_input._replace(problem=translate("single_date.with_weeks"))
+        try:
+            _booked_times(values, time_input, calendar)
+        except InvalidDates as error:
+            return time_input._replace(problem=translate_refusal(str(error), translate))
+        return time_input
+
+    def request_from_form(values: Mapping[str, str], time_input: TimeInput, term: str | None) -> ProgramRequest:
+        """Return the form's request. If it repeats a denied row of a list, it stays that row's request."""
+        request = _build_request(values, time_input, term, map_builder.calendar(selected_term(values)))
+        if not values["repite"] or not _is_valid_count(values["repite"], follower.history.seq):
+            return request
+        return inherit_denied_row_origin(follower.history, int(values["repite"]), int(values["facultad"]), request)
+
+    async def show_form(request: Request) -> Response:
+        """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
+        params, person, history = request.query_params, current_user(request), follower.history
+        if not params.get("id"):
+            return _redirect(PATH, dict(params) | {"id": str(uuid4())})
+        values = _read_form_values(params)
+        term = selected_term(values)
+        terms = [
+            name for name in map_builder.terms() if name not in history.terms or history.terms[name].closed_seq is None
+        ]
+        faculties = bookable_faculties(person, config, history)
+        translate, time_input = translations_for(request), parse_time_input(values, translations_for(request))
+        times = (
+            time_input.times if time_input.problem else _booked_times(values, time_input, map_builder.calendar(term))
+        )
+        refusals, room_map = translate.table("ask.refused"), map_builder.get_room_map(term, hours=times)
+        errors = _validate_form(values) if "revisar" in params else dict.fromkeys(FIELDS)
+        return render_template(
+            request,
+            "rooms/ask.html",
+            values=values,
+            details=_parse_details_field(values),
+            faculties=faculties,
+            term=term,
+            terms=terms,
+            elsewhere=_url_with_values(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
+            programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
+            summary=free_rooms_headline(_filter_suitable_rooms(room_map, map_builder, values, faculties), translate),
+            when=time_input,
+            understood=_format_parsed_times(time_input),
+            is_limited=bool(weeks_in(times)),
+            told=requested_times_in_words(room_map.hours, room_map.calendar, translate),
+            has_dates=room_map.calendar is not None,
+            closures=closures_in_words(room_map.partial_closures(), translate),
+            errors=errors,
+            wrong=next((name for name, error in errors.items() if error), None),
+            may_look=any(person and person.may_act_as(principals.faculty(faculty_id)) for faculty_id in faculties),
+            refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
+            labels=_room_labels(room_map),
+            sent=next(iter(follower.requests.find_by_id(values["id"])), None),
+        )
+
+    async def submit_request(request: Request) -> Response:
+        values, person = _read_form_values(await read_form(request)), current_user(request)
+        time_input = parse_time_input(values, translations_for(request))
+        if (
+            any(_validate_form(values).values())
+            or time_input.problem
+            or _format_parsed_times(time_input) != values["entendido"]
+        ):
+            return _redirect(PATH, values | {"revisar": "1"})
+        principal = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
+        if person is None or not person.may_act_as(principal):
+            raise HTTPException(403)
+        faculty_id = int(values["facultad"])
+        program_request = request_from_form(values, time_input, values["periodo"] or None)
+        sessions: UserSessions = request.state.people
+        note = partial(
+            sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
+        )
+        response = await command_sender.send_room_request(faculty_id, program_request, note, person)
+        if response is None or response.status == UNKNOWN:
+            return _redirect(WAITING, values)
+        if response.status not in (ACCEPTED, DENIED, CANCELED):
+            translate = translations_for(request)
+            code = response.code if response.code in translate.table("ask.refused") else "other"
+            refusal = {"rechazo": code, "detalle": translate_refusal(response.reason, translate)}
+            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
+        number = await wait_for_request_number(follower, faculty_id, values["id"])
+        if number is None:
+            return _redirect(WAITING, values)
+        query = (
+            "?semana=1" if response.status == ACCEPTED and were_hours_ignored(program_request.fit, response.fit) else ""
+        )
+        return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
+
+    async def hold_for_review(request: Request) -> Response:
+        """Hold rooms for a few minutes and show them, so that the user can accept or reject them.
+
+        This requires the faculty's key, and a program that has sent a request before and therefore has an id.
+        """
+        values, person = _read_form_values(await read_form(request)), current_user(request)
+        time_input = parse_time_input(values, translations_for(request))
+        if (
+            any(_validate_form(values).values())
+            or time_input.problem
+            or _format_parsed_times(time_input) != values["entendido"]
+        ):
+            return _redirect(PATH, values | {"revisar": "1"})
+        faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
+        program_request = request_from_form(values, time_input, term)
+        program_id = known_program_id(follower.history, faculty_id, program_request.program)
+        if person is None or not person.may_act_as(principals.faculty(faculty_id)):
+            raise HTTPException(403)
+        if program_id is None:
+            return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
+        reserve = build_hold_request(config, faculty_id, program_id, program_request)
+        sessions: UserSessions = request.state.people
+        note = partial(
+            sessions.record_in_audit_trail, person, "had rooms held", faculty=faculty_id, transaction=values["id"]
+        )
+        answer = await command_sender.decide(faculty_id, reserve, note, person)
+        if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
+            refusal = {
+                "rechazo": answer.code or "",
+                "detalle": translate_refusal(answer.reason, translations_for(request)),
+            }
+            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
+        number = (
+            None if answer is None else await wait_for_request_number(follower, faculty_id, values["id"], held=True)
+        )
+        return _redirect(HOLD_WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
+
+    async def show_waiting_page(request: Request) -> Response:
+        action = HOLD_PATH if request.url.path == HOLD_WAITING else PATH
+        return render_template(
+            request, "rooms/waiting.html", values=_read_form_values(request.query_params), action=action
+        )
+
+    return [
+        Route(PATH, show_form),
+        Route(PATH, submit_request, methods=["POST"]),
+        Route(HOLD_PATH, hold_for_review, methods=["POST"]),
+        Route(WAITING, show_waiting_page),
+        Route(HOLD_WAITING, show_waiting_page),
+    ]
+
+
+def bookable_faculties(person: SignedInUser | None, config: ClusterConfig, history: RequestHistory) -> dict[int, str]:
+    """Return the names of the faculties for which the user may request rooms, by id."""
+    names = {
+        faculty_id: name
+        for faculty_id, name in config.faculty_names().items()
+        if person is not None and person.may_act_as(principals.program(faculty_id))
+    }
+    return ordered_faculties(names, history)
+
+
+def _filter_suitable_rooms(
+    room_map: RoomMap, map_builder: RoomMapBuilder, values: Mapping[str, str], faculties: Mapping[int, str]
+) -> RoomMap:
+    """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
+    seats = int(values["puestos"] or 0) if _is_valid_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
+    requirements = Requirements(seats=seats, needs=tuple(split_labels(values["necesita"])))
+    faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
+    catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
+    rooms = suitable_rooms(catalog, catalog.rooms_open_to(faculty_id), requirements)
+    counted = {room.id: cells[room.id] for room in rooms if room.id in cells}
+    # A joined room counts only where its parts do not suit by themselves, so that no space is counted twice.
+    used_parts = set(counted)
+    for room in rooms:
+        if room.parts and used_parts.isdisjoint(room.parts) and all(cells[part].state == FREE for part in room.parts):
+            counted[room.id] = cells[room.parts[0]]._replace(room=room)
+            used_parts.update(room.parts)
+    return room_map._replace(cells=list(counted.values()))
+
+
+def _url_with_values(path: str, values: Mapping[str, str | None]) -> str:
+    return f"{path}?{urlencode({name: value for name, value in values.items() if value})}"
+
+
+def _redirect(path: str, values: Mapping[str, str | None]) -> Response:
+    return RedirectResponse(_url_with_values(path, values), 303)
+
+
+def _read_form_values(params: Mapping[str, Any]) -> dict[str, str]:
+    return {name: str(params.get(name, "")).strip()[:VALUE_CHARS_MAX] for name in FIELDS}
+
+
+def _validate_form(values: Mapping[str, str]) -> Mapping[str, str | None]:
+    """Validate the form, and return the translation key of each field's error, or None for a valid field."""
+    errors: dict[str, str | None] = dict.fromkeys(FIELDS)
+    if find_name_error(clean_text(values["programa"])):
+        errors["programa"] = "ask.wrong.program"
+    if values["grupo"] and find_name_error(clean_text(values["grupo"])):
+        errors["grupo"] = "ask.wrong.group"
+    if _parse_weeks_field(values) is None:
+        errors["semanas"] = "ask.wrong.weeks"
+    for name in ("salones", "laboratorios", "puestos"):
+        if not _is_valid_count(values[name], SEATS_MAX if name == "puestos" else ROOMS_PER_REQUEST_MAX):
+            errors[name] = "ask.wrong.count"
+    if not any(errors.values()) and not int(values["salones"] or 0) + int(values["laboratorios"] or 0):
+        errors["salones"] = "ask.wrong.nothing"
+    return errors
+
+
+def _format_parsed_times(time_input: TimeInput) -> str:
+    """Format meeting times for the form field that records how the typed times were understood (`entendido`)."""
+    if time_input.schedule:
+        return sha256(repr(time_input.dates).encode()).hexdigest()  # a long list would not fit in a URL twice
+    return ", ".join((*hour_texts(time_input.hours), *week_texts(time_input.weeks)))
+
+
+def _parse_weeks_field(values: Mapping[str, str]) -> Weeks | None:
+    """Parse the weeks field. Return 0 for all weeks, or None if the input is invalid."""
+    text = "".join(values["semanas"].split()).replace("\N{EN DASH}", "-")
+    try:
+        return parse_week_ranges(text.split(",")) if text else 0
+    except ValueError:
+        return None
+
+
+def _build_request(
+    values: Mapping[str, str], time_input: TimeInput, term: str | None, calendar: TermCalendar | None
+) -> ProgramRequest:
+    requirements = _requested_times(values, time_input, calendar)._replace(
+        seats=int(values["puestos"] or 0),
+        needs=tuple(split_labels(values["necesita"])),
+        wishes=tuple(split_labels(values["prefiere"])),
+        group=clean_text(values["grupo"]),
+        also=_parse_cross_listed_names(values),
+        details=_parse_details_field(values),
+    )
+    return ProgramRequest(
+        clean_text(values["programa"]),
+        int(values["salones"] or 0),
+        int(values["laboratorios"] or 0),
+        term,
+        transaction_id=values["id"],
+        partial=bool(values["menos"]),
+        fit=requirements,
+    )
+
+
+def _requested_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Requirements:
+    """Return the requirements for the form's times and days. Raises InvalidDates."""
+    if time_input.dates or not time_input.hours:
+        return apply_date_range(Requirements(dates=time_input.dates), calendar)
+    first, last = (parse_date(values[name]) if values[name] else None for name in ("desde", "hasta"))
+    return apply_date_range(
+        Requirements(hours=time_input.hours, weeks=_parse_weeks_field(values) or 0), calendar, first, last
+    )
+
+
+def _booked_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Hours:
+    """Return the meetings that the primary would book. Raises InvalidDates."""
+    return resolve_dates(_requested_times(values, time_input, calendar), calendar).times
+
+
+def _parse_cross_listed_names(values: Mapping[str, str]) -> tuple[str, ...]:
+    return tuple(filter(None, values["tambien"].split("\t")))
+
+
+def _parse_details_field(values: Mapping[str, str]) -> NamedTexts:
+    parts = values["detalles"].split("\t")
+    return tuple(zip(parts[::2], parts[1::2], strict=False))
+
+
+def _is_valid_count(text: str, maximum: int) -> bool:
+    return not text or (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= maximum)
+
+
+def _room_labels(room_map: RoomMap) -> Sequence[str]:
+    """Return the room attributes (labels) that a request can require or prefer, including building names."""
+    return sorted({label for cell in room_map.cells for label in (cell.room.building, *cell.room.labels)})

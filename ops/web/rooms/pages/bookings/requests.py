@@ -1,0 +1,122 @@
+"""/solicitudes: the list of requests."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.rooms import principals
+from ops.terminal.time_zone import today
+from ops.text.dates import meetings_in_words
+from ops.text.placements import append_date_limits, placements_in_words
+from ops.text.requests import room_counts_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from ops.web.actions.commands import may_amend_request
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.history.store import CONFIRMED, DENIED, HELD, RESULTS, RequestHistory
+from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.requests import RequestLifecycle
+
+PATH: Final = "/solicitudes"
+SHOWN: Final = 25
+"""The number of requests per page."""
+
+
+class RequestListRow(NamedTuple):
+    """A row in the list of requests, with the current rooms. `problem` names the dates without a room."""
+
+    lifecycle: RequestLifecycle
+    asked: str
+    result: str
+    when: str
+    rooms: Sequence[str]
+    problem: str
+    needs_decision: bool
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+    """Return the route of the list."""
+    requests, history = follower.requests, follower.history
+
+    async def show_request_list(request: Request) -> Response:
+        params, translate, person = request.query_params, translations_for(request), current_user(request)
+        filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
+        before = params.get("antes", "")
+        faculties = ordered_faculties(history.faculties, history)
+        search = partial(
+            requests.search,
+            text=filters["programa"],
+            today=today(),
+            term=filters["periodo"] or None,
+            limit=SHOWN + 1,
+            faculty_ids=[int(filters["facultad"])] if filters["facultad"] in map(str, faculties) else None,
+        )
+        results = [filters["resultado"]] if filters["resultado"] in RESULTS else None
+        lifecycles = search(results=results, before=int(before) if _is_number(before) else None)
+        own_faculty_ids = {
+            faculty_id
+            for faculty_id in faculties
+            if person is not None and person.may_act_as(principals.faculty(faculty_id))
+        }
+        held_requests = [] if before or results else search(results=[HELD])
+        unanswered = [lifecycle for lifecycle in held_requests if lifecycle.faculty_id in own_faculty_ids]
+        unanswered_numbers = {lifecycle.number for lifecycle in unanswered}
+        visible = [
+            *unanswered,
+            *(lifecycle for lifecycle in lifecycles[:SHOWN] if lifecycle.number not in unanswered_numbers),
+        ]
+        return render_template(
+            request,
+            "rooms/requests.html",
+            rows=[request_list_row(history, lifecycle, translate) for lifecycle in visible],
+            filters=filters,
+            faculties=faculties,
+            terms=map_builder.terms(),
+            results=RESULTS,
+            is_filtered=any(filters.values()),
+            changeable={
+                lifecycle.number for lifecycle in visible if may_amend_request(current_user(request), lifecycle)
+            },
+            older=lifecycles[SHOWN - 1].number if len(lifecycles) > SHOWN else None,
+            address=f"{PATH}?{urlencode({name: value for name, value in filters.items() if value} | {'antes': ''})}",
+        )
+
+    return [Route(PATH, show_request_list)]
+
+
+def _is_number(text: str) -> bool:
+    return text.isascii() and text.isdecimal() and len(text) < 16
+
+
+def request_list_row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
+    schedule = schedule_of(history, lifecycle.number, today=today())
+    rooms: list[str] = []
+    problem = ""
+    if lifecycle.result in (HELD, CONFIRMED):
+        if schedule.is_split:
+            rooms = placements_in_words(schedule.placements, None, translate)
+        elif lifecycle.rooms:
+            rooms = [abbreviate_room_ids(lifecycle.rooms) or ""]
+        if schedule.unplaced is not None:
+            problem = append_date_limits(translate("placements.no_room"), schedule.unplaced, translate)
+    is_dismissed = history.row_of(lifecycle.number) in history.dismissed
+    return RequestListRow(
+        lifecycle,
+        asked=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
+        when=meetings_in_words(schedule.when, translate),
+        rooms=rooms,
+        problem=problem,
+        needs_decision=lifecycle.result == DENIED and not is_dismissed,
+    )

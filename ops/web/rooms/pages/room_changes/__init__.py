@@ -1,0 +1,1 @@
+"""Pages that move, swap, close and reopen rooms."""

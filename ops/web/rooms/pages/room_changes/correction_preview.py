@@ -1,0 +1,367 @@
+"""/aulas/corregir/KEY: show what a correction would do, confirm it, and show what it did.
+
+/registro/SEQ/deshacer and /solicitudes/N/aula need no form, and lead straight to such a preview.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+from urllib.parse import urlsplit
+from uuid import uuid4
+
+from markupsafe import Markup
+from starlette.datastructures import FormData, QueryParams
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text, find_name_error
+from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.principals import principal
+from nodes.rooms.wire.schema import Res, TermChangeReply
+from ops.services.correction_effects import applied_effects, with_alternative_room
+from ops.services.correction_scope import CorrectionScope
+from ops.services.corrections import room_search
+from ops.services.server_requests import ignored_start_date_warning
+from ops.terminal.time_zone import today
+from ops.text.corrections import (
+    closures_in_words,
+    correction_times,
+    requirements_in_words,
+    section_rooms_in_words,
+    section_state_in_words,
+)
+from ops.text.dates import date_in_words, dates_in_words
+from ops.text.effects import effect_sentences, schedule_changes_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.placements import append_date_limits
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from ops.web.actions.commands import REOPEN, CommandSender, principal_for_release
+from ops.web.actions.permissions import principal_for_undo
+from ops.web.actions.unconfirmed_corrections import (
+    FIND_ROOM,
+    PATH,
+    UNDO,
+    UNDO_MEETING,
+    CorrectionOrigin,
+    CorrectionPreviews,
+    PendingCorrection,
+)
+from ops.web.authentication import UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.date_fields import parse_date_or_none
+from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
+from ops.web.rooms.views.localization import event_in_words, redirect_with_refusal, refusal_in_words
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from projections.rooms.commands import OVERTAKEN, CorrectPlacements
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.events import Corrected
+from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.undo import UndoRefused, inverse_of
+
+
+class AffectedSectionRow(NamedTuple):
+    """A section in a preview. `field` names the form field in which the user may choose one of `alternatives`."""
+
+    request: int
+    name: str
+    needs: str
+    had: str
+    gets: Sequence[str]
+    lacks: str
+    warning: str
+    field: str
+    alternatives: Sequence[Room]
+    changes: Sequence[str]
+
+
+def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
+    """Return the routes of a correction's preview, and of the pages that lead straight to one."""
+
+    def require_pending_correction(request: Request) -> PendingCorrection:
+        pending_correction, person = previews.pending.get(request.path_params["key"]), current_user(request)
+        if pending_correction is None:
+            raise HTTPException(404, translations_for(request)("preview.expired"))
+        if person is None or not person.may_act_as(principal(pending_correction.command.actor)):
+            raise HTTPException(403)
+        return pending_correction
+
+    async def show_preview(request: Request) -> Response:
+        pending_correction, translate = require_pending_correction(request), translations_for(request)
+        may_undo = (
+            principal_for_undo(current_user(request), follower.history, pending_correction.result_seq or 0) is not None
+        )
+        if pending_correction.origin.panel_url:
+            return _render_meeting_preview(request, pending_correction, previews, may_undo=may_undo)
+        command, calendar, rows = (
+            pending_correction.command,
+            pending_correction.calendar,
+            list(_affected_section_rows(pending_correction, translate)),
+        )
+        title = translate(f"preview.titles.{pending_correction.origin.kind}", subject=pending_correction.origin.subject)
+        return render_template(
+            request,
+            "rooms/correction_preview.html",
+            pending=pending_correction,
+            kind=pending_correction.origin.kind,
+            title=append_date_limits(
+                title, DatedTimes(correction_times(command._replace(since=""), calendar), (), calendar), translate
+            ),
+            scope_note=_scope_note(command, translate),
+            closures=list(closures_in_words(command, calendar, translate)),
+            unplaced=[row for row in rows if row.lacks],
+            placed=[row for row in rows if not row.lacks],
+            moving=sum(bool(row.gets) for row in rows),
+            summary=list(_summary_sentences(pending_correction, rows, translate)),
+            has_effect=_has_effect(pending_correction),
+            conflicts=previews.conflict_rows(request),
+            may_undo=may_undo,
+        )
+
+    async def confirm_correction(request: Request) -> Response:
+        pending_correction, form, url = require_pending_correction(request), await read_form(request), request.url.path
+        reason, person = clean_text(str(form.get("motivo", ""))), current_user(request)
+        if pending_correction.result_seq is not None:
+            return RedirectResponse(url, 303)
+        if pending_correction.origin.panel_url:
+            reason = reason or pending_correction.command.reason
+        if find_name_error(reason):
+            return RedirectResponse(f"{url}?mal=motivo", 303)
+        pending_correction.command = pending_correction.command._replace(reason=reason)
+        command = _apply_form_choices(pending_correction, form)
+        if not pending_correction.is_sent and (
+            conflict := previews.redirect_if_changed_since(url, command, pending_correction.seq)
+        ):
+            return conflict
+        assert person is not None, "require_pending_correction requires a signed-in user"
+        sessions: UserSessions = request.state.people
+        action = f"corrected a term: {pending_correction.origin.kind}"
+        note = partial(
+            sessions.record_in_audit_trail,
+            person,
+            action,
+            term=command.term,
+            subject=pending_correction.origin.subject,
+            reason=reason,
+        )
+        pending_correction.is_sent, message = True, correction_request(command)
+        answer = await sender.send_admin_command(principal(command.actor), message, note, person)
+        if isinstance(answer, TermChangeReply):
+            pending_correction.command, pending_correction.result_seq = (
+                command,
+                answer.receipt.seq if answer.receipt else 0,
+            )
+            pending_correction.ignored_today = ignored_start_date_warning(message, answer) is not None
+            if (
+                pending_correction.result_seq <= follower.history.seq
+            ):  # otherwise the preview stays, which was applied exactly
+                pending_correction.sections = applied_effects(
+                    follower.history, command, pending_correction.result_seq, today()
+                )
+            return RedirectResponse(url, 303)
+        assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
+        pending_correction.is_sent = answer is None
+        conflict = (
+            previews.redirect_if_changed_since(url, command, pending_correction.seq)
+            if answer and answer.code == OVERTAKEN
+            else None
+        )
+        return conflict or redirect_with_refusal(url, answer, translations_for(request))
+
+    async def redirect_to_preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
+        result, translate = await previews.preview(origin, command), translations_for(request)
+        if not isinstance(result, Res):
+            return result
+        return _render_refusal_page(request, origin, refusal_in_words(result, translate))
+
+    async def preview_undo(request: Request) -> Response:
+        seq, translate, person = request.path_params["seq"], translations_for(request), current_user(request)
+        event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
+        if event is None or event.type != Corrected.__name__:
+            raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
+        if (actor := principal_for_undo(person, follower.history, seq)) is None:
+            raise HTTPException(403)
+        origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
+        reason = translate("preview.reasons.undo", seq=str(seq))
+        if (panel_url := request.query_params.get("volver", "")).startswith((f"{MEETING_PATH}?", "/solicitudes/")):
+            names = ", ".join(effect.name for effect in effects_of_event(follower.history, seq))
+            origin = CorrectionOrigin(UNDO_MEETING, names or origin.subject, panel_url, panel_url, panel_url)
+            reason = translate(f"preview.reasons.{UNDO_MEETING}")
+        try:
+            command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason)
+        except UndoRefused as refusal:
+            later_event = follower.log.event(refusal.conflict or seq)
+            assert later_event is not None, "the conflict is an event of the same history"
+            problem = translate(
+                "preview.undo_conflict",
+                seq=str(later_event.seq),
+                event=event_in_words(later_event, follower, translate),
+            )
+            return _render_refusal_page(request, origin, problem, later_event.seq)
+        return await redirect_to_preview(request, origin, command)
+
+    async def preview_room_search(request: Request) -> Response:
+        lifecycle, translate = require_lifecycle_from_url(request, follower), translations_for(request)
+        number = lifecycle.number
+        if (actor := principal_for_release(current_user(request), lifecycle)) is None:
+            raise HTTPException(403)
+        origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
+        section = PlacementQuery(follower.history, lifecycle.term).section(number)
+        if section is None or section.unplaced is None:
+            return _render_refusal_page(
+                request, origin, translate("preview.lacks_none", section=lifecycle.display_label)
+            )
+        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
+        base = CorrectionScope.from_now().apply_to_command(base, section.calendar)
+        return await redirect_to_preview(
+            request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id))
+        )
+
+    return [
+        Route(PATH + "/{key}", show_preview),
+        Route(PATH + "/{key}", confirm_correction, methods=["POST"]),
+        Route("/registro/{seq:int}/deshacer", preview_undo),
+        Route("/solicitudes/{number:int}/aula", preview_room_search),
+    ]
+
+
+def _render_meeting_preview(
+    request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
+) -> Response:
+    """Show a correction that started from a booking's page. It concerns one booking, so sentences replace tables."""
+    origin, effects, translate = pending_correction.origin, pending_correction.sections, translations_for(request)
+    removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
+    day = parse_date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
+    seq = pending_correction.result_seq
+    return render_template(
+        request,
+        "rooms/meeting_preview.html",
+        pending=pending_correction,
+        kind=origin.kind,
+        title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),
+        sentences=[sentence for effect in effects for sentence in effect_sentences(effect, translate)],
+        is_over_capacity=any(effect.over_capacity for effect in effects),
+        names=[name for effect in effects if len(effect.names) > 1 for name in effect.names],
+        removed_count=len(removed),
+        conflicts=previews.conflict_rows(request),
+        undo_url=undo_url(seq, origin.previous_panel_url) if seq and may_undo else "",
+        day_url=day_url(pending_correction.command.term, day) if day else "",
+    )
+
+
+def _render_refusal_page(
+    request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None
+) -> Response:
+    title = translations_for(request)(f"preview.titles.{origin.kind}", subject=origin.subject)
+    return render_template(
+        request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict
+    )
+
+
+def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
+    if command.at is not None or command.first or command.last:
+        return translate("preview.limited")
+    if command.since:
+        return translate("correct.from_today", day=date_in_words(parse_date(command.since), translate))
+    return translate("preview.whole_term")
+
+
+def _room_field_name(index: int) -> str:
+    return f"aula-{index}"
+
+
+def _apply_form_choices(pending_correction: PendingCorrection, form: FormData) -> CorrectPlacements:
+    """Return the previewed correction with the user's choices: whether sections return, and alternative rooms."""
+    command = pending_correction.command
+    if pending_correction.origin.kind == REOPEN and not form.get("vuelven"):
+        return command._replace(changes=())
+    for index, section in enumerate(pending_correction.sections):
+        if room := str(form.get(_room_field_name(index), "")):
+            offered = pending_correction.alternatives.get(section.key, ())
+            if section.unplaced is None or all(alternative.id != room for alternative in offered):
+                raise HTTPException(400)
+            command = with_alternative_room(command, section, room)
+    return command
+
+
+def _has_effect(pending_correction: PendingCorrection) -> bool:
+    command, is_amended = (
+        pending_correction.command,
+        any(not section.is_empty for section in pending_correction.sections),
+    )
+    has_rooms = command.changes or command.closes or command.reopens or command.closures
+    return bool(has_rooms or is_amended or any(pending_correction.alternatives.values()))
+
+
+def _summary_sentences(
+    pending_correction: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
+) -> Iterator[Markup]:
+    """Yield the sentences below the title. A section that lacks a room for any meeting counts as unplaced only."""
+    if pending_correction.result_seq == 0:
+        yield translate.translate_html("preview.unchanged")
+        return
+    kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
+    tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
+    moving = sum(bool(row.gets) and not row.lacks for row in rows)
+    if is_done:
+        yield translate.translate_html("preview.applied")
+    if pending_correction.ignored_today:
+        yield translate.translate_html("preview.ignored_today")
+    if kind == REOPEN and rows and not is_done:
+        yield translate.translate_html("preview.may_return", count=len(rows))
+    elif moving or not unplaced_count:
+        yield translate.translate_html(f"preview.{tense}.moving", count=moving)
+    if unplaced_count:
+        yield translate.translate_html(f"preview.{tense}.unplaced", count=unplaced_count)
+    if not (is_done or pending_correction.is_sent):
+        yield translate.translate_html("preview.not_yet")
+
+
+def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
+    """Return each room that a section gets, with its dates."""
+    rooms: dict[str, DatedTimes] = {}
+    for _, destination, dated_times in section.room_changes:
+        if destination is not None:
+            rooms[destination] = dated_times._replace(
+                stored=dated_times.stored | rooms.get(destination, dated_times).stored
+            )
+    return [append_date_limits(room, dated_times, translate) for room, dated_times in rooms.items()]
+
+
+def _affected_section_rows(
+    pending_correction: PendingCorrection, translate: Translations
+) -> Iterator[AffectedSectionRow]:
+    kind = pending_correction.origin.kind
+    for index, section in enumerate(pending_correction.sections):
+        key, old_section = section.key, pending_correction.before[section.key]
+        old_rooms = dict.fromkeys(move.room or translate("effects.no_room") for move in section.room_changes)
+        old_text = ", ".join(old_rooms) or section_rooms_in_words(old_section, translate)
+        unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
+        if section.unplaced is not None and not unplaced_dates:
+            unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
+        small_rooms = abbreviate_room_ids(section.over_capacity)
+        yield AffectedSectionRow(
+            old_section.request,
+            section.name,
+            requirements_in_words(section.requirements, pending_correction.calendar, translate),
+            old_text if section.requirements == old_section.fit else section_state_in_words(old_section, translate),
+            _new_rooms(section, translate),
+            unplaced_dates,
+            translate("effects.too_small", rooms=small_rooms) if small_rooms else "",
+            _room_field_name(index),
+            ()
+            if kind in (REOPEN, UNDO) or pending_correction.result_seq is not None
+            else pending_correction.alternatives.get(key, ()),
+            list(schedule_changes_in_words(section, translate)),
+        )

@@ -1,0 +1,309 @@
+"""/aulas/corregir: the form that moves, swaps, closes and reopens rooms."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import date
+from functools import partial
+from typing import Final
+from urllib.parse import urlencode
+from uuid import uuid4
+
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text, find_name_error
+from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.principals import principal
+from nodes.rooms.wire.schema import Res, TermChangeReply
+from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.corrections import CorrectionBuilder
+from ops.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.shared_closures import moves_needed_in_other_terms
+from ops.text.corrections import requirements_in_words
+from ops.text.dates import date_range_in_words, dates_in_words
+from ops.text.translations import Translations
+from ops.web.actions.commands import (
+    CHANGED,
+    CLOSE,
+    MOVE,
+    REOPEN,
+    SWAP,
+    CommandSender,
+    operator_principal,
+    parse_displayed_seq,
+)
+from ops.web.actions.permissions import principal_for_faculties
+from ops.web.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
+from ops.web.actions.uploads import Uploads
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.room_changes.correction_choices import room_choices
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
+from ops.web.rooms.views.links import url_with_query
+from ops.web.rooms.views.localization import redirect_with_refusal
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMap, RoomMapBuilder, group_rooms_by_building, room_map_for_request
+from ops.web.views.time_input import parse_hours_input
+from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
+from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.queries.placements import Occupant
+
+ACTS: Final = MOVE, SWAP, CLOSE, REOPEN
+
+LIMITS: Final = "desde", "hasta", "durante"
+"""The fields that limit a correction: its first date, last date and weekly hours."""
+
+IN_USE: Final = "IN_USE"
+"""A code used only by the pages, for an attempt to close occupied rooms without moving their occupants."""
+
+NAMED_MAX: Final = 10
+TITLE_NAMES_MAX: Final = 3
+
+
+def build_routes(
+    follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender, previews: CorrectionPreviews
+) -> Sequence[BaseRoute]:
+    """Return the routes of the correction form."""
+    selections: Uploads[Sequence[str]] = Uploads()
+    history = follower.history
+
+    async def show_correction_form(request: Request) -> Response:
+        requested_map, translate, fields = (
+            room_map_for_request(request, map_builder),
+            translations_for(request),
+            request.query_params,
+        )
+        action_name, selected_rooms = (
+            fields.get("accion", ""),
+            selections.get(fields.get("elegidas", "")) or fields.getlist("aula"),
+        )
+        if action_name not in ACTS or (action_name in (MOVE, SWAP) and not selected_rooms):
+            raise HTTPException(404)
+        room_map, base, problem = (
+            map_builder.get_room_map(requested_map.term),
+            CorrectPlacements("", requested_map.term, "", ""),
+            "",
+        )
+        meeting_at = requested_map.hours if action_name == MOVE else ()
+        try:
+            builder = CorrectionBuilder(history, base, _parse_scope(fields, translate))
+        except InvalidCorrection as error:
+            builder, problem = CorrectionBuilder(history, base, scope_from_form(fields)), error.text(translate)
+        departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
+        if not problem:
+            try:
+                if action_name in (MOVE, SWAP):
+                    builder.move(selected_rooms[0], None, meeting_at)
+                if action_name == SWAP and fields.get("destino"):
+                    builder.move(fields["destino"], None)
+            except InvalidCorrection as error:
+                problem = error.text(translate)
+        buildings, checked = group_rooms_by_building(room_map, translate), frozenset(selected_rooms)
+        room_titles = [
+            room_view.title
+            for building in buildings
+            for room_view in building.rooms
+            if room_view.cell.room.id in checked
+        ]
+        descriptions = [(occupant.section, _describe_occupant(occupant, translate)) for occupant in departing_occupants]
+        is_refused_closure = action_name == CLOSE and fields.get("rechazo") == NOT_FREE
+        return render_template(
+            request,
+            "rooms/correct.html",
+            plan=room_map,
+            act=action_name,
+            chosen=selected_rooms,
+            checked=checked,
+            buildings=buildings,
+            about=room_titles[0] if room_titles else "",
+            choices=room_choices(action_name, room_map, map_builder, builder, departing_occupants, translate),
+            id=fields.get("id") or str(uuid4()),
+            reason=fields.get("motivo", ""),
+            wrong=fields.get("mal"),
+            when=fields.get("cuando", ""),
+            who=[(section, summary) for section, summary in descriptions if summary],
+            seq=history.seq,
+            calendar=builder.calendar,
+            problem=problem,
+            required_moves=_other_term_move_links(builder, selected_rooms, fields, translate)
+            if is_refused_closure
+            else (),
+            conflicts=previews.conflict_rows(request),
+            limits={name: fields.get(name, "") for name in LIMITS},
+            **scope_template_context(fields, builder.calendar, translate),
+        )
+
+    def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
+        """Return the URL that shows the form again as it was submitted."""
+        action_name = str(form["accion"])
+        fields = {"periodo": room_map.term, "accion": action_name, "motivo": reason[:500]}
+        if action_name in (MOVE, SWAP):
+            fields |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
+        else:
+            fields |= {"elegidas": selections.store(rooms)}
+        fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", WHOLE_TERM_FIELD, *LIMITS)}
+        fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
+        return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
+
+    async def submit_correction(request: Request) -> Response:
+        """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
+        form, translate = await read_form(request), translations_for(request)
+        _require_permission(current_user(request), str(form.get("accion", "")))
+        room_map = (
+            map_builder.get_room_map(str(form.get("periodo", "")))
+            if str(form.get("periodo", "")) in map_builder.terms()
+            else None
+        )
+        reason, action_name = clean_text(str(form.get("motivo", ""))), str(form.get("accion", ""))
+        if room_map is None or action_name not in ACTS:
+            raise HTTPException(400)
+        rooms = (
+            [str(form.get("aula"))]
+            if action_name in (MOVE, SWAP)
+            else [str(value) for value in form.getlist("elegida")]
+        )
+        url, seq = form_url(room_map, form, rooms, reason), parse_displayed_seq(form, follower)
+        if form.get("actualizar"):
+            return RedirectResponse(url, 303)
+        if find_name_error(reason):
+            return RedirectResponse(f"{url}&mal=motivo", 303)
+        if action_name != MOVE and not form.get("elegida"):
+            return RedirectResponse(f"{url}&mal=elegida", 303)
+        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason)
+        try:
+            builder = CorrectionBuilder(history, base, _parse_scope(form, translate), seq)
+            command = _build_correction(builder, form, rooms, translate)
+        except InvalidCorrection as error:
+            # The form finds the problem again and names it, unless the room has got an occupant since.
+            is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
+            return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
+        actor = principal_for_faculties(current_user(request), {change.faculty_id for change in command.changes})
+        if actor is None:
+            raise HTTPException(403, translate("correct.not_own"))
+        command = command._replace(actor=str(actor))
+        if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
+            refusal = {
+                "rechazo": IN_USE,
+                "detalle": _format_program_names([occupant.section.names[0] for occupant in occupants], translate),
+            }
+            return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
+        if not form.get("vista"):
+            return await apply_correction(request, command, action_name, rooms, url, seq)
+        # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because a
+        # form that is submitted again after Back describes another correction.
+        command = command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
+        if action_name == REOPEN:
+            command = command._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
+        subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
+        origin = CorrectionOrigin(action_name, subject or _rooms_title(room_map, rooms, translate), url)
+        result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(origin, command)
+        return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
+
+    async def apply_correction(
+        request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
+    ) -> Response:
+        sessions: UserSessions = request.state.people
+        person, action = current_user(request), f"corrected a term: {action_name}"
+        assert person is not None, "checked by _require_permission"
+        note = partial(
+            sessions.record_in_audit_trail, person, action, term=command.term, rooms=rooms, reason=command.reason
+        )
+        answer = await sender.send_admin_command(principal(command.actor), correction_request(command), note, person)
+        if answer is None:
+            return redirect_with_refusal(
+                f"{url}&{urlencode({'id': command.transaction_id})}", None, translations_for(request)
+            )
+        if isinstance(answer, Res):
+            conflict = previews.redirect_if_changed_since(url, command, seq) if answer.code == OVERTAKEN else None
+            return conflict or redirect_with_refusal(url, answer, translations_for(request))
+        moved = answer.changes if isinstance(answer, TermChangeReply) else ()
+        shows_log = action_name == CLOSE or (action_name == MOVE and len(moved) > 1)
+        if shows_log and moved and answer.receipt is not None:  # the log page lists the new room of each request
+            return RedirectResponse(f"/registro?evento={answer.receipt.seq}", 303)
+        room = moved[0].to if moved and action_name == MOVE else rooms[0]
+        return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
+
+    return [Route(PATH, show_correction_form), Route(PATH, submit_correction, methods=["POST"])]
+
+
+def _require_permission(person: SignedInUser | None, action_name: str) -> None:
+    """Raise a 403 unless the user is an operator, or acts for a faculty and moves or swaps bookings."""
+    is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.speaks_as)
+    if operator_principal(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
+        raise HTTPException(403)
+
+
+def _parse_scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
+    """Parse the fields in LIMITS. Raises InvalidCorrection."""
+    first, last, times_text = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
+    hours = parse_hours_input(times_text, translate)
+    if hours.problem:
+        raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
+    if first and fields.get(WHOLE_TERM_FIELD):
+        raise InvalidCorrection("whole_with_first", {})
+    return scope_from_form(fields)._replace(
+        first=_parse_optional_date(first), last=_parse_optional_date(last), hours=hours.hours
+    )
+
+
+def _parse_optional_date(text: str) -> date | None:
+    try:
+        return parse_date(text) if text else None
+    except InvalidDates:
+        raise InvalidCorrection("date", {"text": text[:20]}) from None
+
+
+def _build_correction(
+    builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], translate: Translations
+) -> CorrectPlacements:
+    """Build the correction for the sections that the form displayed. Raises InvalidCorrection."""
+    action_name, other = form["accion"], str(form.get("elegida", ""))
+    if action_name == MOVE:
+        return builder.move(rooms[0], other or None, parse_hours_input(str(form.get("cuando", "")), translate).hours)
+    if action_name == SWAP:
+        return builder.swap(rooms[0], other)
+    return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
+
+
+def _other_term_move_links(
+    builder: CorrectionBuilder, rooms: Sequence[str], fields: Mapping[str, str], translate: Translations
+) -> list[tuple[str, str]]:
+    """Return the text and the URL of each move that another term needs before rooms can be closed."""
+    links = []
+    for term, room, first, last in moves_needed_in_other_terms(builder.history, builder.close(rooms, move=False)):
+        text = translate("correct.move_first", room=room, term=term, dates=date_range_in_words(first, last, translate))
+        query = {"periodo": term, "accion": MOVE, "aula": room, "desde": str(first), "hasta": str(last)}
+        links.append(
+            (text, url_with_query(PATH, query | {name: fields.get(name, "") for name in ("durante", "motivo")}))
+        )
+    return links
+
+
+def _describe_occupant(occupant: Occupant, translate: Translations) -> str:
+    """Describe a section's meeting times and enrollment, followed by the meetings to move unless all of them do."""
+    needs = requirements_in_words(occupant.section.fit, occupant.when.calendar, translate)
+    return ": ".join(filter(None, (needs, dates_in_words(occupant.when, translate))))
+
+
+def _rooms_title(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -> str:
+    """Name rooms for a title: by building if they are whole buildings, else by id, or by number if there are many."""
+    selected_rooms = set(rooms)
+    buildings = dict.fromkeys(cell.room.building for cell in room_map.cells if cell.room.id in selected_rooms)
+    is_whole = len(selected_rooms) > 1 and selected_rooms == {
+        cell.room.id for cell in room_map.cells if cell.room.building in buildings
+    }
+    names = list(buildings) if is_whole else rooms
+    return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else translate("request.rooms", count=len(selected_rooms))
+
+
+def _format_program_names(programs: Sequence[str], translate: Translations) -> str:
+    """List distinct program names, truncated after NAMED_MAX: `Danza 01, Danza 02, and 3 more`."""
+    names = list(dict.fromkeys(programs))
+    overflow_note = [translate("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []
+    return f"{', '.join([*names[:NAMED_MAX], *overflow_note])}."

@@ -1,0 +1,1 @@
+"""Pages that show who has which room: by day, by week, as a map and as a calendar."""

@@ -1,0 +1,180 @@
+"""Calendars of a room, building or program.
+
+/aulas/calendario       offers the download, and lets operators create and revoke feeds
+/aulas/semana.ics       the download
+/calendario/CODE.ics    a feed; it needs no session
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from datetime import date
+from functools import partial
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from ops.cluster.grants.model import FEED, FEED_PATH, hash_secret
+from ops.services.calendars.calendar_sections import (
+    BUILDING,
+    PROGRAM,
+    ROOM,
+    TermSections,
+    select_sections,
+    terms_shown_in_feeds,
+)
+from ops.terminal.time_zone import is_zone_unknown
+from ops.web.actions.commands import operator_principal
+from ops.web.actions.revocations import revoke_grants
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.conditional_requests import matches_etag, revalidation_headers
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.downloads import attachment_response
+from ops.web.server import get_site_context, render_page_in_worker, render_template, translations_for
+from ops.web.sessions import LOCAL_ONLY, current_user
+from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
+from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
+from projections.rooms.domain.term_calendar import InvalidDates
+
+PATH: Final = "/aulas/calendario"
+DOWNLOAD: Final = "/aulas/semana.ics"
+_PARAMETERS: Final = {ROOM: "aula", PROGRAM: "programa", BUILDING: "edificio"}
+
+
+class _Selection(NamedTuple):
+    """A calendar's filters. `names` maps ROOM, BUILDING or PROGRAM to a name, and is empty for a whole term."""
+
+    term: str
+    names: dict[str, str]
+    sections: TermSections
+
+    @property
+    def title(self) -> str:
+        return " ".join((*self.names.values(), self.term))
+
+    @property
+    def query(self) -> dict[str, str]:
+        return {"periodo": self.term} | {_PARAMETERS[kind]: name for kind, name in self.names.items()}
+
+    @property
+    def feed_subject(self) -> tuple[str, str] | None:
+        """The kind and name of the one room, building or program, which a feed requires."""
+        return next(iter(self.names.items())) if len(self.names) == 1 else None
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+    """Return the routes of the calendar page, the download and the feeds."""
+    history, feed_cache = follower.history, FeedCache(follower.history)
+
+    def read_selection(request: Request) -> _Selection:
+        room_map = room_map_for_request(request, map_builder)
+        names = {kind: name for kind, key in _PARAMETERS.items() if (name := request.query_params.get(key))}
+        sections = select_sections(history, room_map.term, **names) if room_map.has_begun else TermSections(None, ())
+        known_names = {
+            ROOM: {cell.room.id for cell in room_map.cells},
+            BUILDING: {cell.room.building for cell in room_map.cells},
+        }
+        for kind, name in names.items():
+            is_joined_room = kind == ROOM and bool(map_builder.parts_of(room_map.term, name))
+            if not (sections.sections or is_joined_room or name in known_names.get(kind, ())):
+                raise HTTPException(404, translations_for(request)("week.none_such", name=name))
+        return _Selection(room_map.term, names, sections)
+
+    def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
+        is_operator = operator_principal(current_user(request)) is not None
+        all_feeds = get_site_context(request).people.grants.list_valid_grants(FEED) if is_operator else []
+        feeds = [feed for feed in all_feeds if (feed.subject, feed.name) == selection.feed_subject]
+        defaults = {"error": None, "feed_url": None}
+        return render_template(
+            request,
+            "rooms/calendar.html",
+            status,
+            selection=selection,
+            feeds=feeds,
+            is_operator=is_operator,
+            has_feed_terms=bool(terms_shown_in_feeds(history)),
+            is_zone_unknown=is_zone_unknown(),
+            **defaults | values,
+        )
+
+    @render_page_in_worker
+    def show_calendar_page(request: Request) -> Response:
+        return render_page(request, read_selection(request))
+
+    async def download_calendar(request: Request) -> Response:
+        preload_calendar_library()
+        return await get_site_context(request).download_workers.render_in_worker(partial(render_calendar_file, request))
+
+    def render_calendar_file(request: Request) -> Response:
+        from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
+
+        selection = read_selection(request)
+        date_texts = [request.query_params.get(key, "") for key in ("desde", "hasta")]
+        days = None
+        if any(date_texts) or selection.sections.calendar is None:
+            try:
+                days = date.fromisoformat(date_texts[0]), date.fromisoformat(date_texts[1])
+            except ValueError:
+                return render_page(request, selection)
+            if days[1] < days[0]:
+                return render_page(request, selection, 400, error="week.wrong_days")
+        try:
+            content = (
+                render_weekly_calendar(selection.sections, *days)
+                if days
+                else render_dated_calendar((selection.sections,))
+            )
+        except InvalidDates:
+            return render_page(request, selection, 400, error="calendar.wrong_years")
+        return attachment_response(f"{selection.title}.ics", content, MEDIA_TYPE)
+
+    async def create_or_revoke_feeds(request: Request) -> Response:
+        person, form = _require_operator(request), await read_form(request)
+        selection = read_selection(request)
+        people: UserSessions = request.state.people
+        if "revoca" in form:
+            feeds = [feed for feed in people.grants.list_valid_grants(FEED) if feed.id == form["revoca"]]
+            is_shared = await asyncio.to_thread(revoke_grants, people, person, feeds)
+            url = f"{PATH}?{urlencode(selection.query)}"
+            return RedirectResponse(url if is_shared else f"{url}&{LOCAL_ONLY}", 303)
+        if selection.feed_subject is None:
+            raise HTTPException(400)
+        create = partial(people.grants.create_feed, *selection.feed_subject, person.audit_name, person.attribution)
+        created, path, _ = await asyncio.to_thread(create)
+        people.record_in_audit_trail(person, "created a calendar feed", feed=created.id, **selection.names)
+        # No redirect: it would put the code in a URL that proxies log.
+        return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
+
+    async def serve_feed(request: Request) -> Response:
+        if follower.freshness().since_us is None or not follower.has_caught_up():
+            # Subscribers would delete every meeting that a partly read log lacks.
+            return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
+        sections = get_site_context(request).people.grants.find(FEED, hash_secret(request.path_params["code"]))
+        if sections is None:
+            return PlainTextResponse("This calendar does not exist or was revoked.", 404)
+        workers = get_site_context(request).download_workers
+        headers = revalidation_headers(await feed_cache.entity_tag(sections, workers))
+        if matches_etag(request, headers["ETag"]):
+            return Response(None, 304, headers)
+        headers["ETag"], content = await feed_cache.get_etag_and_content(sections, headers["ETag"], workers)
+        return Response(content, 200, headers, MEDIA_TYPE)
+
+    return [
+        Route(PATH, show_calendar_page),
+        Route(PATH, create_or_revoke_feeds, methods=["POST"]),
+        Route(DOWNLOAD, download_calendar),
+        Route(FEED_PATH + "{code}.ics", serve_feed),
+    ]
+
+
+def _require_operator(request: Request) -> SignedInUser:
+    person = current_user(request)
+    if person is None or operator_principal(person) is None:
+        raise HTTPException(403)
+    return person

@@ -1,0 +1,214 @@
+"""The day grid: the rooms of each building against the hours of one date. /aulas serves it (see `pages.rooms`)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import partial
+from itertools import groupby
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from es.name_validation import fold_for_search
+from nodes.config.cluster import ClusterConfig
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import time_range_in_words
+from ops.web.actions.imports import requestable_faculties
+from ops.web.rooms.pages.administration.first_steps import first_steps
+from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
+from ops.web.rooms.views.links import format_time_input
+from ops.web.rooms.views.schedule_blocks import (
+    SLOT_MINUTES_MIN,
+    SYMBOLS,
+    Audience,
+    Block,
+    current_time_css_classes,
+    displayed_hour_range,
+    position_css_classes,
+)
+from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import RoomDay
+from projections.rooms.queries.overview import nearest_day
+
+PAGE_ROOMS: Final = 120
+OTHER_TIMES_MAX: Final = 4
+NEARBY_DAYS: Final = 7
+"""The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
+
+
+class RoomRow(NamedTuple):
+    room: Room
+    url: str
+    blocks: Sequence[Block]
+
+
+class OtherTime(NamedTuple):
+    """An interval in which some rooms are free, offered if none is free in the one that was asked for."""
+
+    times: str
+    rooms: int
+    url: str
+
+
+def signed_in_audience(request: Request, config: ClusterConfig) -> Audience:
+    return Audience("/aulas", "/aulas/semana", may_book=bool(requestable_faculties(config, current_user(request))))
+
+
+def render_day_page(
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    audience: Audience,
+    weekday: int | None = None,
+) -> Response:
+    """Render the day grid for the date and filters in the query string."""
+    translate, params = translations_for(request), request.query_params
+    search = day_filter(params, translate)
+    context = schedule_context(request, history, map_builder, audience, weekday)
+    builder = replace(context.builder, people=search.seats, features=", ".join(search.features), sought=search.text)
+    context = context._replace(builder=builder)
+    schedule, day, offered = context.schedule, context.day, context.schedule.catalog.current_rooms
+
+    rooms, other_times = _search_rooms(request, context, search)
+    pages = _paginate(rooms)
+    number = min(_parse_page_number(params.get("pagina", "")), len(pages))
+    room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
+    times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
+    hours = displayed_hour_range(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
+    rows = [
+        RoomRow(
+            room,
+            context.url(audience.week_path, aula=room.id),
+            builder.build_room_day_blocks(room, day, room_day, hours, search.free),
+        )
+        for room, room_day in room_days.items()
+    ]
+    unplaced = [
+        meeting for meeting in schedule.meetings_without_room(day) if not search.text or builder.matches_search(meeting)
+    ]
+    return render_template(
+        request,
+        "rooms/day.html",
+        audience=audience,
+        context=context,
+        heading=_date_heading(context),
+        pause=schedule.calendar.break_on(day) if schedule.calendar else None,
+        search=search,
+        free_times=[format_time_input(minutes) for minutes in search.free] if search.free else ["", ""],
+        other_times=other_times,
+        found=_search_result_in_words(context, search, len(rooms)),
+        buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
+        unplaced=[builder.build_meeting_block(meeting) for meeting in unplaced],
+        hours=hours,
+        now=current_time_css_classes(builder.now, day, hours),
+        position=position_css_classes,
+        symbols=SYMBOLS,
+        can_book=builder.can_book(day),
+        page_number=number,
+        page_count=len(pages),
+        link=partial(_day_grid_url, request, context),
+        nearby_days=[day + timedelta(offset) for offset in range(-NEARBY_DAYS, NEARBY_DAYS + 1)],
+        nearest_day=nearest_day(schedule.calendar, day),
+        in_words=partial(date_in_words, translate=translate, weekday=True),
+        all_buildings=sorted({room.building for room in offered}, key=name_sort_key),
+        all_features=sorted(
+            {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
+        ),
+        terms=map_builder.terms(),
+        steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, schedule.term),
+    )
+
+
+def _search_rooms(
+    request: Request, context: ScheduleContext, search: DayFilter
+) -> tuple[list[Room], Sequence[OtherTime]]:
+    """Return the rooms that pass all filters and, if none is free in the wanted interval, other times to suggest."""
+    rooms = _matching_rooms(context, search) if context.schedule.covers(context.day) else []
+    if search.free is None:
+        return rooms, ()
+    candidates = {room: context.schedule.room_day(room, context.day) for room in rooms}
+    rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
+    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free, candidates.values())
+
+
+def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
+    """Return the rooms that pass all filters but the free interval. The text may match a room or its meetings."""
+    builder, schedule, rooms = context.builder, context.schedule, []
+    kinds = builder.translate.table("rooms.kinds")
+    for room in filter(search.matches_room, schedule.catalog.current_rooms):
+        description = " ".join((room.id, room.building, kinds[room.kind], *room.labels))
+        if fold_for_search(search.text) in fold_for_search(description) or any(
+            map(builder.matches_search, builder.visible_meetings(schedule.room_day(room, context.day).meetings))
+        ):
+            rooms.append(room)
+    return sorted(rooms, key=lambda room: (name_sort_key(room.building), room.building, name_sort_key(room.id)))
+
+
+def _nearest_free_intervals(
+    request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Iterable[RoomDay]
+) -> list[OtherTime]:
+    """Return the nearest intervals of the wanted length in which some of the rooms are free."""
+    busy_times = [room_day.busy_times() for room_day in room_days]
+    duration, now = wanted[1] - wanted[0], context.builder.now
+    earliest = max(context.extent.start, 60 * now.hour + now.minute if context.day == now.date() else 0)
+    starts = [start for start in range(0, context.extent.end - duration + 1, SLOT_MINUTES_MIN) if start >= earliest]
+    found = {}
+    for start in sorted(starts, key=lambda start: abs(start - wanted[0])):
+        if count := sum(is_free_during(times, start, start + duration) for times in busy_times):
+            url = _day_grid_url(
+                request, context, context.day, desde=format_time_input(start), hasta=format_time_input(start + duration)
+            )
+            found[start] = OtherTime(time_range_in_words(start, start + duration), count, url)
+        if len(found) == OTHER_TIMES_MAX:
+            break
+    return [found[start] for start in sorted(found)]
+
+
+def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
+    """Divide rooms into pages, and split only the buildings that do not fit on one."""
+    pages: list[list[Room]] = [[]]
+    for _, group in groupby(rooms, key=lambda room: room.building):
+        building = list(group)
+        for start in range(0, len(building), PAGE_ROOMS):
+            part = building[start : start + PAGE_ROOMS]
+            if len(pages[-1]) + len(part) > PAGE_ROOMS:
+                pages.append([])
+            pages[-1] += part
+    return pages
+
+
+def _parse_page_number(text: str) -> int:
+    return max(int(text), 1) if text.isascii() and text.isdecimal() and len(text) < 6 else 1
+
+
+def _date_heading(context: ScheduleContext) -> str:
+    text = context.with_year(date_in_words(context.day, context.builder.translate, weekday=True))
+    return text[0].upper() + text[1:]
+
+
+def _search_result_in_words(context: ScheduleContext, search: DayFilter, count: int) -> str:
+    translate = context.builder.translate
+    if not search.is_set or not context.schedule.covers(context.day):
+        return ""
+    if search.free is None:
+        return translate.translate_html("schedule.found", count=count)
+    return translate.translate_html("schedule.found_free", count=count, times=time_range_in_words(*search.free))
+
+
+def _day_grid_url(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:
+    """Return the URL of the grid for a date, with the same filters except for `changes`."""
+    kept = set(PARAMETERS) - changes.keys()
+    filters = [(name, value) for name, value in request.query_params.multi_items() if name in kept and value]
+    filters += changes.items()
+    url = context.url(context.builder.audience.day_path, day)
+    return f"{url}&{urlencode(filters, safe=':')}" if filters else url

@@ -1,0 +1,392 @@
+"""/aulas: the day grid (`pages.day`) or the room map, whose panel shows who has a room, since when and why."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from markupsafe import Markup
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import fold_for_search
+from nodes.config.cluster import ClusterConfig
+from ops.terminal import time_zone
+from ops.text.dates import date_limits_in_words, meetings_in_words, weekly_hours
+from ops.text.meeting_times import duration_in_words, hours_in_words, prevent_line_breaks
+from ops.text.placements import closure_in_words, closures_in_words
+from ops.text.reasons import translated_reason
+from ops.text.requests import describe_move_with_reason, result_reason_in_words
+from ops.text.translations import Translations
+from ops.web.actions.commands import allowed_corrections, operator_principal
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.rooms.views.links import booking_url
+from ops.web.rooms.views.schedule_context import requested_term
+from ops.web.rooms.views.week_grid import request_url
+from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import (
+    MapBuilding,
+    RoomCell,
+    RoomFilter,
+    RoomMap,
+    RoomMapBuilder,
+    free_rooms_headline,
+    group_rooms_by_building,
+    room_map_for_request,
+    term_query_prefix,
+)
+from ops.web.views.time_input import parse_times_input
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.limits import EXAM_WEEKS_MAX
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
+from projections.rooms.domain.periods import Times
+from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.request_schedules import Booking, revisions_of
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_status import FREE, SHARED
+
+_MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
+"""The query parameters that only the map has. Links from earlier releases select it with them."""
+
+_COLUMNS: Final = (
+    "rooms.building",
+    "rooms.room",
+    "rooms.kind",
+    "rooms.seats",
+    "rooms.state",
+    "request.program",
+    "request.faculty",
+)
+_OPTIONAL_COLUMNS: Final = (
+    ("rooms.kept_for",),
+    ("week.group", "rooms.hours"),
+    ("placements.also",),
+    ("placements.dates",),
+    ("placements.closed",),
+)
+"""Groups of table columns, by translation key. A group appears if its last column has a value in any row."""
+
+
+class RoomDetail(NamedTuple):
+    """The detail panel of the selected room.
+
+    - `lifecycle`: the request that has the room
+    - `reason`: why that request got the room, or why the room is closed
+    - `history`: requests that have had the room, newest first, each with whether it served as a lab
+    - `sharing`: the requests that have it by the hour on the days in the search, with their hours and dates
+    - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
+    - `dates`, `closed`: the dates on which `lifecycle` has the room and on which it is closed, if these are limited
+    """
+
+    cell: RoomCell
+    lifecycle: RequestLifecycle | None
+    reason: str | None
+    history: Sequence[tuple[RequestLifecycle, bool]]
+    sharing: Sequence[tuple[RequestLifecycle, str, str]] = ()
+    groups: int = 0
+    minutes: int = 0
+    dates: str = ""
+    closed: str = ""
+
+    @property
+    def weekly_duration_text(self) -> str:
+        """The time per week for which the room is booked, formatted as hours and minutes."""
+        return duration_in_words(self.minutes)
+
+
+def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+    """Return the routes of the room map, its table view and its downloads."""
+
+    async def show_rooms_page(request: Request) -> Response:
+        params = request.query_params
+        if "fecha" not in params:
+            is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
+            if is_map or map_builder.has_only_all_week_requests(requested_term(request, follower.history, map_builder)):
+                return show_room_map(request)
+        return render_day_page(request, follower.history, map_builder, signed_in_audience(request, config))
+
+    def show_room_map(request: Request) -> Response:
+        room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
+        search = _parse_room_filter(request)
+        selected_room = request.query_params.get("aula") or (
+            search.words if _find_room_cell(room_map, search.words) else None
+        )
+        detail = _build_room_detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
+        closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
+        buildings = group_rooms_by_building(room_map, translate, search)
+        matching_rooms = _matching_rooms(room_map, buildings)
+        may_book = signed_in_audience(request, config).may_book
+        when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
+        return render_template(
+            request,
+            "rooms/campus.html",
+            room_map=room_map,
+            buildings=buildings,
+            search=search,
+            summary=free_rooms_headline(matching_rooms, translate),
+            counts=matching_rooms.count_by_state(),
+            terms=map_builder.terms(),
+            unclear=parse_times_input(search.when, room_map.calendar, translate).problem,
+            term=term_query_prefix(room_map, map_builder),
+            closures=closures_in_words(room_map.partial_closures(), translate),
+            map_version=map_builder.map_version(room_map.term),
+            unbroken=prevent_line_breaks,
+            address=f"{term_query_prefix(room_map, map_builder)}{when_query}",
+            search_query=_search_query_string(room_map, map_builder, search),
+            detail=detail,
+            book_url=_booking_form_url(room_map, detail.cell, search) if detail and may_book else "",
+            is_default_view=map_builder.has_only_all_week_requests(room_map.term),
+            grid_day=nearest_day(room_map.calendar, time_zone.today()),
+            is_sample=map_builder.has_sample_rooms(room_map.term)
+            and operator_principal(current_user(request)) is not None,
+            corrections=allowed_corrections(current_user(request), detail.cell, closed)
+            if detail and not room_map.is_over
+            else (),
+        )
+
+    @render_page_in_worker
+    def show_room_table(request: Request) -> Response:
+        room_map, translate, search = (
+            room_map_for_request(request, map_builder),
+            translations_for(request),
+            _parse_room_filter(request),
+        )
+        matching_rooms = _matching_rooms(room_map, group_rooms_by_building(room_map, translate, search))
+        headings, rows = _build_room_table(follower, room_map, map_builder.bookings(room_map), translate, search)
+        links = {
+            cell.room.id: Markup('<a href="{}">{}</a>').format(url, translate("schedule.book"))
+            for cell in room_map.cells
+            if cell.state == FREE and (url := _booking_form_url(room_map, cell, search))
+        }
+        if links and signed_in_audience(request, config).may_book:
+            room_column = _COLUMNS.index("rooms.room")
+            headings = [*headings, translate("schedule.booking")]
+            rows = [[*row, links.get(str(row[room_column]), "")] for row in rows]
+        return render_template(
+            request,
+            "rooms/table.html",
+            room_map=room_map,
+            summary=free_rooms_headline(matching_rooms, translate),
+            heads=headings,
+            rows=rows,
+            search_query=_search_query_string(room_map, map_builder, search),
+            search=search,
+        )
+
+    @run_download_in_worker
+    def download_room_table(request: Request) -> Response:
+        room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
+        headings, rows = _build_room_table(
+            follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request)
+        )
+        return table_download_response(room_map.term, request.url.path, headings, rows)
+
+    return [
+        Route("/aulas", show_rooms_page),
+        Route("/aulas/tabla", show_room_table),
+        *(Route(f"/aulas.{kind}", download_room_table) for kind in EXPORTS),
+    ]
+
+
+def _booking_form_url(room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> str:
+    """Return the URL of the form that books a room for the searched times, or "" if it is not free then."""
+    is_partly_free = cell.state == SHARED and not room_map.hours
+    if room_map.is_over or not (cell.state == FREE or is_partly_free):
+        return ""
+    term, room, hours = room_map.term, cell.room, room_map.hours
+    occurrences = DatedTimes(Times.of(hours), hours, room_map.calendar).occurrences() if hours else []
+    if len(occurrences) == 1:
+        day, start, end = occurrences[0]
+        return booking_url(term=term, room=room.id, day=day, start=start, end=end, people=search.seats)
+    if is_partly_free and room_map.calendar is not None:
+        return booking_url(term=term, room=room.id, people=search.seats)
+    return request_url(term, room, search.when if hours else "")
+
+
+def _matching_rooms(room_map: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:
+    """Restrict the room map to the rooms that match the search's text and capacity."""
+    return room_map._replace(cells=[cell for building in buildings for cell in building.fitting])
+
+
+def _parse_room_filter(request: Request) -> RoomFilter:
+    params = request.query_params
+    seats_text = params.get("puestos", "")
+    seats = int(seats_text) if seats_text.isascii() and seats_text.isdecimal() and len(seats_text) < 6 else 0
+    return RoomFilter(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
+
+
+def _build_room_table(
+    follower: LogFollower,
+    room_map: RoomMap,
+    bookings: Mapping[str, Sequence[Booking]],
+    translate: Translations,
+    search: RoomFilter,
+) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
+    """Return the header and rows of the table of matching rooms, with one row per room and occupant.
+
+    Which optional columns appear does not depend on the search's text.
+    """
+    matching_ids = {
+        labeled.cell.room.id
+        for building in group_rooms_by_building(room_map, translate, search)
+        for labeled in building.rooms
+        if labeled.is_found
+    }
+    rows = [
+        _room_cells(cell, translate) | (_booking_cells(follower, booking, translate) if booking else {})
+        for cell in room_map.cells
+        for booking in [candidate for candidate in bookings.get(cell.room.id, ()) if candidate.overlaps(room_map.hours)]
+        or (None,)
+    ]
+    keys = list(_COLUMNS)
+    for columns in _OPTIONAL_COLUMNS:
+        keys += columns if any(row.get(columns[-1]) for row in rows) else ()
+    return list(map(translate, keys)), [
+        [row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in matching_ids
+    ]
+
+
+def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
+    room = cell.room
+    return {
+        "rooms.building": room.building,
+        "rooms.room": room.id,
+        "rooms.kind": translate.table("rooms.kinds")[room.kind],
+        "rooms.seats": room.seats,
+        "rooms.state": translate.table("rooms.states")[cell.display_state],
+        "rooms.kept_for": "; ".join(map(str, room.kept_for)),
+        "placements.closed": closure_in_words(cell.closure, translate) if cell.closure else "",
+    }
+
+
+def _booking_cells(follower: LogFollower, booking: Booking, translate: Translations) -> dict[str, object]:
+    lifecycle, dated_times = follower.requests.lifecycle_of(booking.request), booking.when
+    assert lifecycle is not None, "every booking belongs to a request"
+    hours, dates = _describe_hours_and_dates(dated_times, translate)
+    return {
+        "request.program": lifecycle.program,
+        "request.faculty": lifecycle.faculty,
+        "week.group": lifecycle.group,
+        "rooms.hours": hours,
+        "placements.also": "; ".join(lifecycle.fit.also if lifecycle.fit else ()),
+        "placements.dates": dates,
+    }
+
+
+def _search_query_string(room_map: RoomMap, map_builder: RoomMapBuilder, search: RoomFilter) -> str:
+    """Return a query string that selects the map's term and repeats the search."""
+    params = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
+    return term_query_prefix(room_map, map_builder) + urlencode(
+        {name: value for name, value in params.items() if value}
+    )
+
+
+def _find_room_cell(room_map: RoomMap, name: str) -> RoomCell | None:
+    return next((cell for cell in room_map.cells if fold_for_search(cell.room.id) == fold_for_search(name)), None)
+
+
+def _build_room_detail(
+    request: Request, follower: LogFollower, map_builder: RoomMapBuilder, room_map: RoomMap, name: str
+) -> RoomDetail:
+    cell, translate = _find_room_cell(room_map, name), translations_for(request)
+    if cell is None:
+        raise HTTPException(404, translate("rooms.no_room", room=name))
+    lifecycle = None if cell.request is None else follower.requests.lifecycle_of(cell.request)
+    reason = (
+        _closure_reason(follower, room_map, cell)
+        if lifecycle is None
+        else _allocation_reason(follower, lifecycle, cell, translate)
+    )
+    bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
+    by_hour = [booking for booking in bookings if _leaves_room_partly_free(booking.when)]
+    groups, minutes = _weekly_use([booking.when for booking in by_hour])
+    return RoomDetail(
+        cell,
+        lifecycle,
+        reason,
+        history=_room_occupant_history(
+            follower, cell.room.id, except_requests={booking.request for booking in by_hour}
+        ),
+        sharing=list(_bookings_on_searched_days(follower, by_hour, room_map.hours, translate)),
+        groups=groups,
+        minutes=minutes,
+        dates=next(
+            (date_limits_in_words(booking.when, translate) for booking in bookings if booking.request == cell.request),
+            "",
+        ),
+        closed=closure_in_words(cell.closure, translate) if cell.closure else "",
+    )
+
+
+def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
+    """Return the number of bookings in a usual week, and the minutes that they occupy."""
+    regular = [dated_times for dated_times in times if not _has_only_few_dates(dated_times)] or times
+    return len(regular), SLOT_MINUTES * len(
+        {slot for dated_times in regular for slot in slots(weekly_hours(dated_times))}
+    )
+
+
+def _room_occupant_history(
+    follower: LogFollower, room: str, except_requests: set[int]
+) -> list[tuple[RequestLifecycle, bool]]:
+    """Return the requests that have had a room, newest first, each with whether it served as a lab."""
+    occupants = []
+    for tenure in reversed(follower.campus.history(room)):
+        if tenure.request not in except_requests and (lifecycle := follower.requests.lifecycle_of(tenure.request)):
+            occupants.append((lifecycle, tenure.mobile))
+    return occupants
+
+
+def _bookings_on_searched_days(
+    follower: LogFollower, bookings: Sequence[Booking], searched: Hours, translate: Translations
+) -> Iterator[tuple[RequestLifecycle, str, str]]:
+    """Yield the request, hours and dates of each booking on the weekdays of a search, or of all without one."""
+    days = {start // SLOTS_A_DAY for start, _ in meetings(searched)}
+    for booking in bookings:
+        is_on_day = not days or any(start // SLOTS_A_DAY in days for start, _, _ in booking.when.stored.spans)
+        if is_on_day and (lifecycle := follower.requests.lifecycle_of(booking.request)):
+            yield lifecycle, *_describe_hours_and_dates(booking.when, translate)
+
+
+def _describe_hours_and_dates(dated_times: DatedTimes, translate: Translations) -> tuple[str, str]:
+    """Describe a booking's weekly hours and its dates. In a term without dates, the hours include any weeks."""
+    if dated_times.calendar is None:
+        return meetings_in_words(dated_times, translate), ""
+    return hours_in_words(weekly_hours(dated_times), translate), date_limits_in_words(dated_times, translate)
+
+
+def _has_only_few_dates(dated_times: DatedTimes) -> bool:
+    """Return whether a booking is for a few dates, like an exam, and therefore no part of a usual week."""
+    return all(weeks.bit_count() <= EXAM_WEEKS_MAX for _, _, weeks in dated_times.stored.spans)
+
+
+def _leaves_room_partly_free(dated_times: DatedTimes) -> bool:
+    """Return whether a booking leaves the room to others at some hours or dates."""
+    return bool(dated_times.hours) or not dated_times.covers_all_times
+
+
+def _allocation_reason(
+    follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, translate: Translations
+) -> str:
+    """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
+    history = follower.history
+    for revision in reversed(revisions_of(history, lifecycle.number)):
+        for move in revision.moves:
+            if move.to == cell.room.id:
+                return describe_move_with_reason(move, translated_reason(revision.reason, translate), translate)
+    calendar = history.terms[lifecycle.term].calendar_at(history.seq)
+    return result_reason_in_words(build_explanation(history, lifecycle.number), translate.language, calendar=calendar)
+
+
+def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
+    closing = follower.campus.closing_event(room_map.term, cell.room.id) if room_map.has_begun else None
+    note = None if closing is None else follower.history.event_summary(closing)
+    return None if note is None else dict(note.body).get("reason")

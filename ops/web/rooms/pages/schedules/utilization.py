@@ -1,0 +1,145 @@
+"""/reparto: the number of rooms per faculty in a term, and room utilization."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+from urllib.parse import urlencode
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from ops.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
+from ops.text.translations import Translations
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
+from ops.web.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for_request, term_query_prefix
+from ops.web.views.time_input import TimeInput, parse_hours_input
+from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.queries.room_status import SHARED
+from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery
+
+PATH: Final = "/reparto"
+KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)
+"""The columns of the faculty table. Mobile labs and rooms allocated by the hour are counted separately."""
+
+BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
+"""The ways to group utilization, keyed by their value in the URL."""
+
+USED: Final = ("hours", "used", "percent", "seats", "unknown")
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+    """Return the routes of the utilization page and its downloads."""
+
+    def utilization_calculator(room_map: RoomMap, opening_hours: TimeInput) -> UtilizationQuery | None:
+        """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
+        return UtilizationQuery(follower.history, room_map.term, opening_hours.hours) if room_map.has_begun else None
+
+    @render_page_in_worker
+    def show_utilization_page(request: Request) -> Response:
+        room_map, translate, opening_hours = (
+            room_map_for_request(request, map_builder),
+            translations_for(request),
+            _parse_opening_hours(request),
+        )
+        utilization, group_by = utilization_calculator(room_map, opening_hours), request.query_params.get("por", "")
+        group_by = group_by if group_by in BY else next(iter(BY))
+        return render_template(
+            request,
+            "rooms/shares.html",
+            room_map=room_map,
+            rows=_count_rooms_by_faculty(utilization) if utilization else (),
+            heads=_faculty_share_headings(translate),
+            address=term_query_prefix(room_map, map_builder),
+            by=group_by,
+            all_by=BY,
+            opening_hours=opening_hours,
+            when=urlencode({"cuando": opening_hours.text}),
+            whole=utilization_figures(utilization.overall()) if utilization else None,
+            use=list(_utilization_rows(utilization, BY[group_by])) if utilization else (),
+            use_heads=_utilization_headings(translate, BY[group_by]),
+        )
+
+    @run_download_in_worker
+    def download_utilization(request: Request) -> Response:
+        room_map, translate, opening_hours = (
+            room_map_for_request(request, map_builder),
+            translations_for(request),
+            _parse_opening_hours(request),
+        )
+        if opening_hours.problem:
+            raise HTTPException(400, opening_hours.problem)
+        utilization, group_by = (
+            utilization_calculator(room_map, opening_hours),
+            BY.get(request.query_params.get("por", "")),
+        )
+        if group_by is None:
+            name = f"{translate('shares.title')} {room_map.term}"
+            return table_download_response(
+                name,
+                request.url.path,
+                _faculty_share_headings(translate),
+                _count_rooms_by_faculty(utilization) if utilization else (),
+            )
+        name = f"{translate('shares.use')} {room_map.term}"
+        return table_download_response(
+            name,
+            request.url.path,
+            _utilization_headings(translate, group_by),
+            _utilization_rows(utilization, group_by) if utilization else (),
+        )
+
+    return [Route(PATH, show_utilization_page), *(Route(f"{PATH}.{kind}", download_utilization) for kind in EXPORTS)]
+
+
+def _parse_opening_hours(request: Request) -> TimeInput:
+    """Parse the opening hours against which utilization is measured, defaulting to working hours."""
+    translate = translations_for(request)
+    return parse_hours_input(request.query_params.get("cuando", "").strip() or translate("shares.working"), translate)
+
+
+def _faculty_share_headings(translate: Translations) -> Sequence[str]:
+    return [translate("request.faculty"), translate("terms.rooms"), *(translate(f"shares.{kind}") for kind in KINDS)]
+
+
+def _count_rooms_by_faculty(utilization_of: UtilizationQuery) -> Sequence[Sequence[str | int]]:
+    """Count each faculty's rooms, in total and by room type, with the largest total first."""
+    rooms = {
+        (usage.faculty, usage.room.id, _room_usage_kind(usage))
+        for usage in utilization_of.stays
+        if usage.faculty is not None
+    }
+    counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for faculty, _, kind in rooms:
+        counts[faculty][kind] += 1
+    most_first = sorted(counts.items(), key=lambda item: (-item[1].total(), item[0]))
+    return [(faculty, count.total(), *(count[kind] for kind in KINDS)) for faculty, count in most_first]
+
+
+def _room_usage_kind(usage: RoomUsage) -> str:
+    if usage.shared:
+        return SHARED
+    return MOBILE if usage.mobile else usage.room.kind
+
+
+def _utilization_headings(translate: Translations, group_by: str) -> Sequence[str]:
+    column_keys = ("rooms.building", "rooms.seats") if group_by == ROOM else ("terms.rooms",)
+    return [
+        translate({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[group_by]),
+        *map(translate, column_keys),
+        *(translate(f"shares.{name}") for name in USED),
+    ]
+
+
+def _utilization_rows(utilization_of: UtilizationQuery, group_by: str) -> Iterator[Sequence[str | float | None]]:
+    if group_by == ROOM:
+        for room, use in utilization_of.by_room().items():
+            yield room.id, room.building, room.seats or None, *utilization_figures(use)
+        return
+    for name, use in (utilization_of.by_building() if group_by == BUILDING else utilization_of.by_faculty()).items():
+        yield name, use.rooms, *utilization_figures(use)

@@ -1,0 +1,1 @@
+"""Pages that import a list of requests, download it and undo it."""

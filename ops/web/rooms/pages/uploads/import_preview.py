@@ -1,0 +1,256 @@
+"""Lay out the results of an import for its page: problems and changes first, and the other rows folded away."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
+
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.columns import IGNORED
+from ops.services.imports.bulk_submit import current_rooms
+from ops.services.imports.import_results import ImportReport, RowKind, RowResult
+from ops.text.dates import requested_times_in_words
+from ops.text.diagnostics import SHOWN_LINES, diagnostics_in_words
+from ops.text.import_plans import (
+    could_moves_help,
+    first_day_in_words,
+    full_slots_in_words,
+    outcome_in_words,
+    plan_quality_in_words,
+    section_name,
+    sections_gained_by_ignoring_order,
+    unrelated_list_warning,
+)
+from ops.text.meeting_times import prevent_line_breaks
+from ops.text.refusals import translate_refusal
+from ops.text.requests import request_in_words, room_counts_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.row_changes import cross_listing_in_words
+from ops.text.translations import Translations
+from ops.web.actions.imports import ImportJob, may_change_existing_requests, may_change_faculty
+from ops.web.authentication import SignedInUser
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.localization import translate_column_mapping
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import ListPreview
+
+SHOWN_MAX: Final = 25
+"""The number of rows of one group that are shown unfolded."""
+
+FOLDED_MAX: Final = 2_000
+"""The number of further rows that a page holds for one group, which keeps it usable in a browser."""
+
+
+class TableRow(NamedTuple):
+    """A row's result with its texts. `choice` is the row's index if the user may let it win its conflict."""
+
+    result: RowResult
+    description: str
+    typed: str
+    rooms: str
+    former_rooms: str
+    number: int | None = None
+    faculty: str = ""
+    preference: str = ""
+    had: int = 0
+    choice: int | None = None
+    is_chosen: bool = False
+
+
+class RowGroup(NamedTuple):
+    shown: Sequence[TableRow]
+    folded: Sequence[TableRow]
+    omitted: int
+
+
+class ImportView:
+    """The values for the page of an import that is neither being planned nor sent."""
+
+    def __init__(
+        self,
+        job: ImportJob,
+        config: ClusterConfig,
+        follower: LogFollower,
+        rooms: Collection[str],
+        person: SignedInUser | None,
+        translate: Translations,
+    ) -> None:
+        self._import_job, self._follower, self._rooms, self._person, self._translate = (
+            job,
+            follower,
+            rooms,
+            person,
+            translate,
+        )
+        self._faculties = config.faculty_names()
+        self._report = report = ImportReport(job.parsed_file, job.preview, translate, job.submission)
+        self._row_indexes = {id(result): index for index, result in enumerate(report.rows)}
+        self._unreadable_row_texts = {
+            id(result): row.typed for result, row in zip(report.unclear, job.parsed_file.left_out, strict=True)
+        }
+        self._shows_faculties = not job.parsed_file.has_hours
+
+    def values(self) -> dict[str, Any]:
+        job, report, translate = self._import_job, self._report, self._translate
+        parsed_file, preview, groups = job.parsed_file, job.preview, self._row_groups()
+        pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
+        withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
+        changed_rows = (*groups["changes"].shown, *groups["changes"].folded)
+        return {
+            "counts": report.counts_by_kind,
+            "groups": groups,
+            "plan": self._plan_template_context(preview) if preview and not job.submission else None,
+            "pending": pending,
+            "withdrawn": withdrawn,
+            "has_effect": bool(pending or withdrawn),
+            "has_choices": any(row.choice is not None for row in changed_rows),
+            "may_replace": preview is None or may_change_existing_requests(self._person, preview),
+            "may_release": all(
+                may_change_faculty(self._person, row.faculty_id) for row in (preview.missing if preview else ())
+            ),
+            "offers_rooms": report.would_keeping_rooms_matter,
+            "kept_rooms": sum(self._unmet_room_preference(row) == "" for row in report.rows) if job.keeps_rooms else 0,
+            "halted": self._why_halted(),
+            "differing": list(self._describe_mismatches()),
+            "row_notes": list(self._row_notes()),
+            "columns": translate_column_mapping(parsed_file.columns, translate),
+            "unused": ", ".join(
+                column.title for column in parsed_file.columns if column.field == IGNORED and column.title
+            ),
+            "notes": diagnostics_in_words(parsed_file.notes, translate),
+            "problems": diagnostics_in_words(parsed_file.problems, translate),
+            "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined_classes],
+            "combinable": [cross_listing_in_words(group, translate) for group in parsed_file.combinable],
+            "sentence": lambda text: text[:1].upper() + text[1:],
+        }
+
+    def _row_groups(self) -> dict[str, RowGroup]:
+        rows = self._report.results_by_kind
+        refused = [row for row in rows[RowKind.UNPLACED] if row.former_rooms]
+        changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
+        unplaced = sorted(rows[RowKind.UNPLACED], key=attrgetter("is_repeated"))
+        return {
+            "displaced": self._build_row_group(self._report.rows_losing_named_rooms, SHOWN_MAX),
+            "changes": self._build_row_group(changes, SHOWN_MAX),
+            "unclear": self._build_row_group(rows[RowKind.UNCLEAR], SHOWN_MAX),
+            "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
+            "new": self._build_row_group(rows[RowKind.NEW], SHOWN_MAX),
+            "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),
+        }
+
+    def _build_row_group(self, results: Sequence[RowResult], shown_count: int) -> RowGroup:
+        listed_results = results[: shown_count + FOLDED_MAX]
+        numbers = self._follower.requests.numbers_by_id(filter(None, (row.transaction_id for row in listed_results)))
+        rows = [self._table_row(result, numbers) for result in listed_results]
+        return RowGroup(rows[:shown_count], rows[shown_count:], len(results) - len(rows))
+
+    def _table_row(self, result: RowResult, numbers: Mapping[tuple[int, str], int]) -> TableRow:
+        job, translate, request = self._import_job, self._translate, result.request
+        rooms, former_rooms = abbreviate_room_ids(result.rooms) or "", abbreviate_room_ids(result.former_rooms) or ""
+        if request is None:
+            return TableRow(result, "", self._unreadable_row_texts[id(result)], rooms, former_rooms)
+        row = TableRow(
+            result,
+            self._describe_request(request),
+            "",
+            rooms,
+            former_rooms if result.kind != RowKind.NEW else "",
+            numbers.get((request.faculty_id, result.transaction_id or "")),
+            self._faculties.get(request.faculty_id, "") if self._shows_faculties else "",
+        )
+        if (index := self._row_indexes.get(id(result))) is None:
+            return row
+        if result.kind in (RowKind.NEW, RowKind.UNPLACED):
+            row = row._replace(typed=job.parsed_file.typed.get(job.parsed_file.requests[index].transaction_id, ""))
+        if result.kind == RowKind.NEW and (instead := self._unmet_room_preference(result)) is not None:
+            row = row._replace(
+                preference=translate("sections.instead" if instead else "sections.as_wished", rooms=instead)
+            )
+        if job.preview is None or job.submission is not None:
+            return row
+        preview_row, is_chosen = job.preview.rows[index], index in job.options.overruled
+        is_open = preview_row.conflict is not None and preview_row.conflict.can_be_overruled
+        return row._replace(
+            had=0 if job.parsed_file.has_hours else preview_row.had,
+            choice=index if (is_open or is_chosen) and may_change_faculty(self._person, request.faculty_id) else None,
+            is_chosen=is_chosen,
+        )
+
+    def _describe_request(self, request: ImportedRequest) -> str:
+        requirements, translate = request.fit or ANY, self._translate
+        if not requirements.hours:
+            return request_in_words(translate, request.classrooms, request.labs, request.fit) if request.line else ""
+        parts = [requested_times_in_words(requirements.times, self._report.calendar, translate), *requirements.needs]
+        if requirements.seats:
+            parts.append(translate("imports.students", count=requirements.seats))
+        if request.line and request.room_counts != (1, 0):
+            parts.append(room_counts_in_words(translate, *request.room_counts))
+        return ", ".join(parts)
+
+    def _unmet_room_preference(self, result: RowResult) -> str | None:
+        """Return the preferred rooms if a row got none of them, "" if it got one, and None if it prefers no room."""
+        wishes = (result.request.fit or ANY).wishes if result.request and result.rooms else ()
+        preferred_rooms = [room for room in wishes if room in self._rooms]
+        if not preferred_rooms:
+            return None
+        return ", ".join(preferred_rooms) if set(preferred_rooms).isdisjoint(result.rooms) else ""
+
+    def _row_notes(self) -> Iterator[str]:
+        for note, rows in self._report.notes_for_kinds(RowKind.NEW, RowKind.UNCHANGED, RowKind.UNPLACED).items():
+            names = ", ".join(row.name for row in rows[:SHOWN_LINES])
+            yield f"{names}{f'… ({len(rows)})' if rows[SHOWN_LINES:] else ''}: {note}"
+
+    def _plan_template_context(self, preview: ListPreview) -> Mapping[str, object]:
+        translate = self._translate
+        return {
+            "warning": unrelated_list_warning(preview, self._import_job.term, translate),
+            "outcome": outcome_in_words(preview, translate),
+            "quality": " ".join(plan_quality_in_words(preview, translate)),
+            "first_day": first_day_in_words(preview, translate) if self._import_job.parsed_file.has_hours else "",
+            "gain": sections_gained_by_ignoring_order(preview),
+            "could_move": could_moves_help(preview),
+            "slots": list(full_slots_in_words(preview, translate)),
+            "moves": [
+                (
+                    section_name(program, requirements),
+                    prevent_line_breaks(requested_times_in_words(requirements.times, preview.calendar, translate)),
+                    change.room,
+                    change.to,
+                )
+                for change, program, requirements in preview.moves
+            ],
+        }
+
+    def _why_halted(self) -> Sequence[str]:
+        submission, translate = self._import_job.submission, self._translate
+        if submission is None or submission.is_complete:
+            return ()
+        if submission.takes_whole_week:
+            return [translate("wishes.whole_week")]
+        if submission.moves_refused is not None:
+            return [self._describe_refused_moves(submission.moves_refused)]
+        return [translate("wishes.silent")]
+
+    def _describe_refused_moves(self, reason: str) -> str:
+        return self._translate("plan.not_moved", reason=translate_refusal(reason, self._translate) or reason)
+
+    def _describe_mismatches(self) -> Iterator[str]:
+        """Describe each result that differs from the preview that the user confirmed, and why."""
+        translate = self._translate
+        if self._import_job.refusal:
+            yield self._describe_refused_moves(self._import_job.refusal)
+        for (request, previewed, actual, _), cause in self._import_job.differences:
+            got, shown = (
+                abbreviate_room_ids(current_rooms(result)) or translate("wishes.nothing")
+                for result in (actual, previewed)
+            )
+            yield translate(
+                "wishes.other",
+                line=request.line,
+                program=section_name(request.program, request.fit),
+                got=got,
+                shown=shown,
+                why=cause.in_words(translate),
+            )

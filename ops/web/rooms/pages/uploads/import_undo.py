@@ -1,0 +1,67 @@
+"""/importaciones/ID/deshacer: preview and confirm the undo of an import."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.config.cluster import ClusterConfig
+from ops.text.actors import person_in_words
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
+from ops.web.live.log_follower import LogFollower
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
+from projections.rooms.queries.import_changes import import_changes
+from projections.rooms.queries.undo import UndoRefused
+
+
+def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+    """Return the route of the page."""
+
+    async def preview_or_undo_import(request: Request) -> Response:
+        person, translate, history = current_user(request), translations_for(request), follower.history
+        import_id = request.path_params["import_id"]
+        try:
+            imported = import_changes(history, import_id)
+        except UndoRefused as refusal:
+            if refusal.conflict is not None:
+                raise HTTPException(409, translate("import_undo.closed")) from None
+            raise HTTPException(404, f"{translate('import_undo.unknown')} {translate('import_undo.older')}") from None
+        if person is None or not may_undo_import(person, imported):
+            raise HTTPException(403)
+        if (plan := await preview_undo(config, history, imported, person)) is None:
+            raise HTTPException(503, translate("import_undo.no_log"))
+        if request.method == "POST":
+            note = partial(
+                get_site_context(request).people.record_in_audit_trail,
+                person,
+                "undid an import",
+                term=imported.term,
+                id=import_id,
+            )
+            await send_undo(sender, plan, import_id, note, person)
+            return RedirectResponse(f"{request.url.path}?enviado=1", 303)
+        # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
+        changes, stage = plan.all_changes(), "preview" if plan.steps else "nothing"
+        if "enviado" in request.query_params:
+            stage = "incomplete" if plan.steps else "done"
+        return render_template(
+            request,
+            "rooms/import_undo.html",
+            stage=stage,
+            term=imported.term,
+            imported_us=history.ts_us(imported.first_seq),
+            importer=person_in_words(history, imported.first_seq, translate),
+            counts=Counter(change.action if change.obstacle is None else "left_alone" for change in changes),
+            changes=changes,
+            faculties=history.faculties,
+        )
+
+    return [Route("/importaciones/{import_id}/deshacer", preview_or_undo_import, methods=["GET", "POST"])]

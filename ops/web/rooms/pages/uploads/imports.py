@@ -1,0 +1,367 @@
+"""/pedir/lista: upload a file of requests or sections, preview the allocations, submit them and see the results."""
+
+from __future__ import annotations
+
+import threading
+from calendar import SATURDAY
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.errors import EsError
+from es.name_validation import clean_text, is_name
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import read_requests
+from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
+from ops.services.imports.term_for_import import sections_corrected_since_preview, term_details
+from ops.services.imports.write_back import ReadOptions
+from ops.terminal.exit_codes import CommandExit
+from ops.terminal.options import ClusterOptions
+from ops.terminal.time_zone import today
+from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
+from ops.web.actions.import_archive import FileStore, ImportFile
+from ops.web.actions.import_sender import ImportSender
+from ops.web.actions.imports import (
+    PREVIEW_WAIT_S,
+    ImportJob,
+    changeable_faculties,
+    may_change_existing_requests,
+    requestable_faculties,
+)
+from ops.web.actions.new_faculties import UnknownFaculties
+from ops.web.actions.uploads import Uploads
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
+from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
+from ops.web.rooms.pages.uploads.import_preview import ImportView
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.links import day_url
+from ops.web.rooms.views.localization import import_error_in_words
+from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.planning.preview import (
+    ImportOptions,
+)
+from projections.rooms.queries.overview import nearest_day
+
+PATH: Final = "/pedir/lista"
+
+PLANNING_PATIENCE_S: Final = 1.5
+"""How long a request waits for a plan before the page shows the planner's progress instead."""
+
+SENDING_PATIENCE_S: Final = 0.5
+"""The same for sending, so that a short list shows its results at once and not with the page's next refresh."""
+
+
+def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
+    """Return the names of the file's faculties for which the user may not request rooms."""
+    allowed_faculties = requestable_faculties(config, person)
+    faculty_ids = dict.fromkeys(request.faculty_id for request in job.requests)
+    return [config.faculty_names()[faculty_id] for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
+
+
+def build_routes(
+    config: ClusterConfig,
+    directory: Path,
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    uploads: Uploads[ImportJob],
+) -> Sequence[BaseRoute]:
+    """Return the routes of the import pages."""
+    pages = _ImportPages(config, directory, follower, map_builder, uploads)
+    return [
+        Route(PATH, pages.show_upload_form),
+        Route(PATH, pages.handle_upload, methods=["POST"]),
+        pages.chooser.build_route(),
+        Route(PATH + "/{key}/facultades", pages.add_faculties, methods=["POST"]),
+        Route(PATH + "/{key}", pages.show_preview),
+        Route(PATH + "/{key}", pages.send, methods=["POST"]),
+    ]
+
+
+class _ImportPages:
+    def __init__(
+        self,
+        config: ClusterConfig,
+        directory: Path,
+        follower: LogFollower,
+        map_builder: RoomMapBuilder,
+        uploads: Uploads[ImportJob],
+    ) -> None:
+        self._config, self._directory, self._follower = config, directory, follower
+        self._map_builder, self._uploads = map_builder, uploads
+        self._command_sender = CommandSender(config, follower)
+        self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
+
+    async def show_upload_form(self, request: Request, status: int = 200, **values: object) -> Response:
+        term = request.query_params.get("periodo", self._map_builder.default_term)
+        values = {
+            "error": None,
+            "columns": None,
+            "sheets": (),
+            "first_day": None,
+            "term": term,
+            "faculty_id": None,
+            "apart": False,
+            "whole_term": False,
+            "list_name": "",
+        } | values
+        values["files"] = await downloadable_files(request, FileStore(self._directory))
+        faculties = self._faculty_choices(request)
+        return render_template(
+            request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
+        )
+
+    async def handle_upload(self, request: Request) -> Response:
+        """Parse an uploaded file, dry-run its requests and redirect to the preview."""
+        faculties = self._config.faculty_names()
+        fields, translate = await read_form(request, accepts_file=True), translations_for(request)
+        file = await self.chooser.read_uploaded_file(request, fields)
+        term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
+        term = term if term in self._map_builder.terms() else self._map_builder.default_term
+        if file is None:
+            return await self.show_upload_form(request, 400, error=translate("lists.no_file"))
+        faculty_id = int(faculty) if faculty in map(str, faculties) else None
+        first_day, apart = _parse_optional_date(str(fields.get("desde", ""))), "aparte" in fields
+        list_name = clean_text(str(fields.get("lista", "")))
+        if list_name and not is_name(list_name):
+            return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
+        read = partial(
+            read_requests,
+            file.data,
+            term,
+            faculty_id=faculty_id,
+            columns=file.columns,
+            sheets=file.sheets,
+            apart=apart,
+            first_day=first_day,
+            details=term_details(self._follower.history, self._config, term),
+            duration=file.default_duration_minutes,
+        )
+        try:
+            parsed_file = await run_in_threadpool(read, faculties)
+        except InvalidImportFile as error:
+            return await self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
+                request,
+                400,
+                error=f"{file.name}: {import_error_in_words(error, translate)}",
+                columns=file.columns,
+                sheets=file.sheets,
+                first_day=first_day,
+                term=term,
+                faculty_id=faculty_id,
+                apart=apart,
+                whole_term="todo" in fields,
+                list_name=list_name,
+            )
+        job = ImportJob(file.name, term, parsed_file, review=self.chooser.store_for_review(file, parsed_file))
+        job.whole_term, job.options = "todo" in fields, job.options._replace(list_name=list_name)
+        job.file = ImportFile(
+            file.data,
+            ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes),
+        )
+        if parsed_file.unknown_faculties:
+            job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file, read)
+        return await self._start_preview(request, job)
+
+    async def _start_preview(self, request: Request, job: ImportJob) -> Response:
+        if job.parsed_file.requests and not job.parsed_file.problems:
+            await self._refresh_preview(job, current_user(request))
+        return RedirectResponse(f"{PATH}/{self._uploads.store(job)}", 303)
+
+    async def add_faculties(self, request: Request) -> Response:
+        """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
+        key, person = request.path_params["key"], current_user(request)
+        job, operator = self._uploads.get(key), operator_principal(person)
+        if job is None or job.unknown is None:
+            raise HTTPException(404, translations_for(request)("lists.gone"))
+        if person is None or operator is None:
+            raise HTTPException(403)
+        confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
+        if not await job.unknown.add_offered_faculties(
+            self._command_sender, person, confirmed_names, request.state.people
+        ):
+            return RedirectResponse(f"{PATH}/{key}", 303)
+        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.reparse_file)
+        review = job.review and job.review._replace(notes=parsed_file.notes)
+        new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
+        new_job.whole_term, new_job.options = job.whole_term, job.options
+        return await self._start_preview(request, new_job)
+
+    async def show_preview(self, request: Request) -> Response:
+        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
+        if job is None:
+            raise HTTPException(404, translations_for(request)("lists.gone"))
+        if job.unknown and not job.parsed_file.requests:
+            return render_template(
+                request, "rooms/unknown_faculties.html", job=job, is_operator=operator_principal(person) is not None
+            )
+        if not job.parsed_file.has_hours:
+            await job.wait_for_preview()
+        if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
+            await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
+        if job.planning is not None or job.is_sending:
+            return self._render_import(request, job)
+        return await get_site_context(request).page_workers.render_in_worker(partial(self._render_import, request, job))
+
+    def _faculty_choices(self, request: Request) -> dict[int, str]:
+        return ordered_faculties(requestable_faculties(self._config, current_user(request)), self._follower.history)
+
+    def _render_import(self, request: Request, job: ImportJob) -> Response:
+        """Render an import: its progress, its preview, or its results once sending has ended."""
+        if job.planning is not None or job.is_sending:
+            return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
+        person, rooms = current_user(request), {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
+        view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
+        return render_template(
+            request,
+            "rooms/import_preview.html",
+            job=job,
+            is_busy=False,
+            is_operator=operator_principal(person) is not None,
+            no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
+            **view.values(),
+            schedule_url=self._schedule_url(job.term),
+        )
+
+    def _schedule_url(self, term: str) -> str:
+        """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty."""
+        calendar = self._map_builder.calendar(term)
+        day = nearest_day(calendar, today())
+        if day.weekday() >= SATURDAY:
+            monday = day + timedelta(7 - day.weekday())
+            friday = monday - timedelta(3)
+            day = monday if calendar is None or monday in calendar else nearest_day(calendar, friday)
+        return day_url(term, day)
+
+    async def send(self, request: Request) -> Response:
+        """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""
+        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
+        if job is None or job.parsed_file.problems:
+            raise HTTPException(404, translations_for(request)("lists.gone"))
+        if person is None or _forbidden_faculties(job, self._config, person):
+            raise HTTPException(403)
+        fields = await read_form(request)
+        await job.wait_for_preview()
+        if job.planning is not None or job.is_sending or fields.get("vista", str(job.version)) != str(job.version):
+            return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
+        is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
+        is_interrupted |= job.refused is not None  # it can continue only as a new import
+        if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
+            await self._refresh_preview(job, person)
+        elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
+            if self._is_preview_outdated(job, person):
+                await self._refresh_preview(job, person)
+                job.was_outdated = True
+            else:
+                await self._start_sending(request, job, person)
+        return RedirectResponse(request.url.path, 303)
+
+    def _is_preview_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
+        """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
+        preview = job.preview
+        if (
+            preview is None
+            or not (preview.changed_rows or preview.withdrawn_bookings)
+            or not may_change_existing_requests(person, preview)
+        ):
+            return False
+        if job.options.by_faculty != (operator_principal(person) is None):
+            return True
+        return job.submission is None and bool(sections_corrected_since_preview(self._follower.history, preview))
+
+    async def _refresh_preview(self, job: ImportJob, person: SignedInUser | None) -> None:
+        job.options = job.options._replace(by_faculty=operator_principal(person) is None)
+        job.context = job.context._replace(faculty_ids=changeable_faculties(self._config, person))
+        await job.refresh_preview(self._config, self._follower.history, _preview_timeout_s(job))
+
+    async def _start_sending(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
+        preview, operator = job.preview, operator_principal(person)
+        if preview is not None and (
+            (preview.moves and operator is None) or not may_change_existing_requests(person, preview)
+        ):
+            raise HTTPException(403)
+        sessions: UserSessions = request.state.people
+        sessions.record_in_audit_trail(person, "sent a list of requests", term=job.term, requests=len(job.requests))
+        if job.submission is None:
+            own_sender = sender_for_user(self._config, self._follower, person)
+            target = ImportTarget(
+                self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
+            )
+            job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
+        job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
+        sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
+        sending = threading.Thread(target=_send_import_job, args=(job, sender), daemon=True)
+        sending.start()
+        await job.store_file(FileStore(self._directory))
+        await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
+
+
+def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bool:
+    """Apply the choices of a form on the preview. Return whether it had any, so that a new preview is needed."""
+    options = job.options
+    if "planear" in fields:
+        job.options = _read_plan_options(options, fields, person)
+    elif choice := fields.get("cambios"):
+        replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
+        job.options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
+    elif "conflictos" in fields or "faltantes" in fields:
+        indexes = (int(index) for index in map(str, fields.getlist("gana")) if index.isdecimal() and len(index) < 10)
+        releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
+        job.options = options._replace(overruled=frozenset(indexes), releases_missing=releases)
+    elif choice := fields.get("juntos"):
+        job.combines = choice == "1"
+        job.apply_file_choices()
+    elif choice := fields.get("aulas"):
+        job.keeps_rooms, job.has_chosen_rooms = choice == "conservar", True
+        job.apply_file_choices()
+    else:
+        return False
+    return True
+
+
+def _parse_optional_date(text: str) -> date | None:
+    """Parse an ISO date, returning None if it is empty or invalid."""
+    try:
+        return date.fromisoformat(text)
+    except ValueError:
+        return None
+
+
+def _read_plan_options(
+    options: ImportOptions, fields: Mapping[str, object], person: SignedInUser | None
+) -> ImportOptions:
+    """Apply a form's checkboxes for planning. Only operators may move allocations."""
+    if "mover" in fields and operator_principal(person) is None:
+        raise HTTPException(403)
+    return options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
+
+
+def _preview_timeout_s(job: ImportJob) -> float:
+    """Return how long to wait for a preview before responding. Only the page for sections can show progress."""
+    return PLANNING_PATIENCE_S if job.parsed_file.has_hours else PREVIEW_WAIT_S
+
+
+def _send_import_job(job: ImportJob, sender: ImportSender) -> None:
+    """Submit an import's requests in a background thread. Errors are stored in the job."""
+    try:
+        sender.run(is_unattended=False)
+    except ImportRefused as error:
+        job.error, job.refused = str(error), error.response.code
+    except (EsError, OSError, CommandExit) as error:
+        job.error = str(error)
+    finally:
+        job.is_sending = False

@@ -1,0 +1,1 @@
+"""Presentation helpers that the room pages and the HTTP API share."""
