@@ -82,7 +82,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "nodes.config.cluster": {"Limits": "RateLimits", "PartConfig": "ServiceConfig", "Timing": "TimingConfig"},
     "nodes.config.jetstream": {"EngineConfig": "JetStreamConfig"},
     "nodes.config.schema": {"Key": "ConfigKey"},
-    "nodes.imports.columns": {"Header": "HeaderRow", "Vocabulary": "ColumnVocabulary"},
+    "nodes.imports.tables.columns": {"Header": "HeaderRow", "Vocabulary": "ColumnVocabulary"},
     "nodes.imports.faculty_lookup": {"Faculties": "FacultyResolver"},
     "nodes.imports.files.diagnostics": {
         "ListInvalid": "InvalidImportFile",
@@ -90,13 +90,13 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "Remarks": "Diagnostics",
     },
     "nodes.imports.files.tables": {"Source": "DecodedFile"},
-    "nodes.imports.meeting_rows": {"RowHours": "RowTimesParser", "TermWeeks": "RowWeeksParser"},
+    "nodes.imports.times.meeting_rows": {"RowHours": "RowTimesParser", "TermWeeks": "RowWeeksParser"},
     "nodes.imports.request_rows": {"Asked": "ParsedRequestRow", "RowReader": "RequestRowParser"},
     "nodes.imports.requests": {"WishList": "RequestImport"},
     "nodes.imports.rooms": {"RoomList": "RoomImport"},
-    "nodes.imports.sections": {"LeftOut": "SkippedRow"},
-    "nodes.imports.table_detection": {"Listing": "DetectedTable"},
-    "nodes.imports.time_parser": {
+    "nodes.imports.courses.sections": {"LeftOut": "SkippedRow"},
+    "nodes.imports.tables.table_detection": {"Listing": "DetectedTable"},
+    "nodes.imports.times.time_parser": {
         "HoursReader": "MeetingTimeParser",
         "Unclear": "TimeParseError",
         "Weekdays": "WeekdayParser",

@@ -6,8 +6,11 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
-from nodes.imports.columns import (
+from nodes.imports.faculty_lookup import FacultyResolver
+from nodes.imports.files.diagnostics import Diagnostic
+from nodes.imports.request_rows import CRN, PROGRAM, SECTIONS, WEEKDAYS, WEEKS
+from nodes.imports.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from nodes.imports.tables.columns import (
     DAYS,
     FACULTY,
     FROM,
@@ -21,10 +24,7 @@ from nodes.imports.columns import (
     has_row_numbers,
     truncate_for_message,
 )
-from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.imports.files.diagnostics import Diagnostic
-from nodes.imports.request_rows import CRN, PROGRAM, SECTIONS, WEEKDAYS, WEEKS
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.table_detection import DetectedTable
 
 _SUBJECT_WORDS: Final = word_set("subj subject dept department prefix materia")
 _SUBJECT_CODE: Final = re.compile(r"[A-Z][A-Z &/-]{0,7}|[A-Za-z]{2,4}")

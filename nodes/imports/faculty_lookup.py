@@ -8,7 +8,7 @@ from difflib import SequenceMatcher
 from typing import Final
 
 from es.name_validation import clean_text, is_name
-from nodes.imports.cells import split_labels
+from nodes.imports.tables.cells import split_labels
 from projections.rooms.domain.name_matching import normalize_name
 
 _PREFIX: Final = re.compile(

@@ -8,8 +8,14 @@ from dataclasses import replace
 from datetime import date
 from typing import Final
 
-from nodes.imports.cells import is_placeholder, parse_whole_number, words_in
-from nodes.imports.columns import (
+from nodes.imports.courses.extra_columns import extra_field_for_title
+from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile, Row
+from nodes.imports.list_options import ListOptions
+from nodes.imports.request_import import RequestImport
+from nodes.imports.request_rows import DATES, DURATION, GROUP, PROGRAM, ROW_ID, SECTIONS, TITLE, WEEKDAYS
+from nodes.imports.tables.cells import is_placeholder, parse_whole_number, words_in
+from nodes.imports.tables.columns import (
     DAYS,
     FACULTY,
     FROM,
@@ -20,18 +26,12 @@ from nodes.imports.columns import (
     field_for_title,
     find_header_row,
 )
-from nodes.imports.date_columns import are_mostly_dates, are_mostly_datetimes, detect_date_columns
-from nodes.imports.date_parser import split_date_and_time
-from nodes.imports.durations import has_unit
-from nodes.imports.extra_columns import extra_field_for_title
-from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, Row
-from nodes.imports.list_options import ListOptions
-from nodes.imports.request_import import RequestImport
-from nodes.imports.request_rows import DATES, DURATION, GROUP, PROGRAM, ROW_ID, SECTIONS, TITLE, WEEKDAYS
-from nodes.imports.row_dates import RowDates
-from nodes.imports.table_detection import find_first_multi_cell_row, find_table, has_values, select_tables
-from nodes.imports.time_parser import are_mostly_start_times, are_mostly_times, are_weekday_cells, is_time
+from nodes.imports.tables.table_detection import find_first_multi_cell_row, find_table, has_values, select_tables
+from nodes.imports.times.date_columns import are_mostly_dates, are_mostly_datetimes, detect_date_columns
+from nodes.imports.times.date_parser import split_date_and_time
+from nodes.imports.times.durations import has_unit
+from nodes.imports.times.row_dates import RowDates
+from nodes.imports.times.time_parser import are_mostly_start_times, are_mostly_times, are_weekday_cells, is_time
 
 _SAMPLE_ROWS: Final = 200
 _GRID_COLUMNS_MIN: Final = 3

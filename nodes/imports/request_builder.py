@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
-from nodes.imports.columns import BUILDING, LABELS, ROOM, cell_at
-from nodes.imports.cross_listing import cross_listing_columns
-from nodes.imports.details import DetailsReader
-from nodes.imports.enrollments import Enrollments
+from nodes.imports.courses.cross_listing import cross_listing_columns
+from nodes.imports.courses.details import DetailsReader
+from nodes.imports.courses.enrollments import Enrollments
+from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.columns import BUILDING, LABELS, ROOM, cell_at
+from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest

@@ -6,10 +6,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from nodes.imports.columns import Column
+from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import SourceRow
-from nodes.imports.sections import SkippedRow
+from nodes.imports.tables.columns import Column
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.imported_request import ImportedRequest

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from nodes.imports.ambiguous_columns import id_columns
-from nodes.imports.cells import parse_whole_number, words_in
-from nodes.imports.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, LABS, PROGRAM, WEEKDAYS
-from nodes.imports.row_cleanup import is_total_label, join_merged_rows, total_row_subject
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import parse_whole_number, words_in
+from nodes.imports.tables.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
+from nodes.imports.tables.row_cleanup import is_total_label, join_merged_rows, total_row_subject
+from nodes.imports.tables.table_detection import DetectedTable
 
 
 def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:

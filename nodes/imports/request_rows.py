@@ -11,8 +11,11 @@ from functools import cache, reduce
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, find_name_error
-from nodes.imports.cells import is_ditto_mark, parse_whole_number, split_labels
-from nodes.imports.columns import (
+from nodes.imports.faculty_lookup import FacultyResolver
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.tables.cells import is_ditto_mark, parse_whole_number, split_labels
+from nodes.imports.tables.columns import (
     BUILDING,
     DAYS,
     FACULTY,
@@ -31,11 +34,8 @@ from nodes.imports.columns import (
     cell_at,
     field_for_title,
 )
-from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.imports.files.diagnostics import Diagnostics
-from nodes.imports.files.tables import Row
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import NAMES
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.time_parser import NAMES
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import Requirements

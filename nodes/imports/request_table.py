@@ -12,23 +12,12 @@ from nodes.imports.ambiguous_columns import (
     detect_course_number_columns,
     find_days_column_without_times,
 )
-from nodes.imports.columns import (
-    DAYS,
-    FACULTY,
-    FROM,
-    HOURS,
-    IGNORED,
-    LABELS,
-    UNTIL,
-    cell_at,
-    format_columns_option,
-)
-from nodes.imports.extra_columns import detect_extra_columns, mark_named_extra_columns
+from nodes.imports.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
+from nodes.imports.courses.sections import find_section_table
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile
 from nodes.imports.list_options import ListOptions
-from nodes.imports.meeting_rows import RowTimesParser
 from nodes.imports.request_row_selection import drop_hidden_and_join_merged, without_totals
 from nodes.imports.request_rows import (
     CLASSROOMS,
@@ -39,10 +28,21 @@ from nodes.imports.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from nodes.imports.row_cleanup import with_cell
-from nodes.imports.schedule_columns import find_ignored_times
-from nodes.imports.sections import find_section_table
-from nodes.imports.table_detection import DetectedTable, find_table
+from nodes.imports.tables.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    LABELS,
+    UNTIL,
+    cell_at,
+    format_columns_option,
+)
+from nodes.imports.tables.row_cleanup import with_cell
+from nodes.imports.tables.table_detection import DetectedTable, find_table
+from nodes.imports.times.meeting_rows import RowTimesParser
+from nodes.imports.times.schedule_columns import find_ignored_times
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""

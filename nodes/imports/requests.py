@@ -10,23 +10,18 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import (
-    DAYS,
-    cache_by_cells,
-    format_columns_option,
-    truncate_for_message,
-)
-from nodes.imports.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
-from nodes.imports.date_columns import unused_date_warnings
+from nodes.imports.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
+from nodes.imports.courses.named_rooms import RoomFinder
+from nodes.imports.courses.overlapping_rows import merge_overlaps
+from nodes.imports.courses.released_ids import rows_of_older_releases, with_older_release_ids
+from nodes.imports.courses.roomless_rows import rows_that_need_rooms
+from nodes.imports.courses.section_dates import RowSchedule, with_exact_dates
+from nodes.imports.courses.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from nodes.imports.list_options import ListOptions
 from nodes.imports.list_options import TermDetails as TermDetails
-from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
-from nodes.imports.named_rooms import RoomFinder
-from nodes.imports.overlapping_rows import merge_overlaps
 from nodes.imports.refusals import diagnose_refusal
-from nodes.imports.released_ids import rows_of_older_releases, with_older_release_ids
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_import import CrossListing as CrossListing
 from nodes.imports.request_import import RequestImport as RequestImport
@@ -34,14 +29,19 @@ from nodes.imports.request_import import with_first_preference, with_named_room
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_table import find_request_table
-from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
-from nodes.imports.roomless_rows import rows_that_need_rooms
-from nodes.imports.row_dates import RowDates
-from nodes.imports.schedule_columns import unused_times
-from nodes.imports.section_dates import RowSchedule, with_exact_dates
-from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.term_parts import warn_of_term_parts
+from nodes.imports.tables.columns import (
+    DAYS,
+    cache_by_cells,
+    format_columns_option,
+    truncate_for_message,
+)
+from nodes.imports.tables.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.date_columns import unused_date_warnings
+from nodes.imports.times.meeting_rows import RowTimesParser, RowWeeksParser
+from nodes.imports.times.row_dates import RowDates
+from nodes.imports.times.schedule_columns import unused_times
+from nodes.imports.times.term_parts import warn_of_term_parts
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import listed_section_names

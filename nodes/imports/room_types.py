@@ -6,7 +6,7 @@ import re
 from difflib import get_close_matches
 from typing import Final
 
-from nodes.imports.cells import word_set, words_in
+from nodes.imports.tables.cells import word_set, words_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.domain.name_matching import normalize_name
 

@@ -9,14 +9,24 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
-from nodes.imports.cells import is_placeholder, split_labels
-from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, truncate_for_message
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import Row, read_candidate_tables
 from nodes.imports.room_types import LEFT_OUT, closest_known_word, is_generic_room_type, kind_of
-from nodes.imports.row_cleanup import is_total_label
-from nodes.imports.table_detection import DetectedTable, find_table
+from nodes.imports.tables.cells import is_placeholder, split_labels
+from nodes.imports.tables.columns import (
+    BUILDING,
+    FACULTY,
+    KEPT_FOR,
+    ROOM,
+    ROOMS,
+    SEATS,
+    TYPE,
+    Column,
+    truncate_for_message,
+)
+from nodes.imports.tables.row_cleanup import is_total_label
+from nodes.imports.tables.table_detection import DetectedTable, find_table
 from projections.rooms.domain.catalog import KINDS, SEATS_MAX, Catalog, CatalogInvalid, OwningFaculty, Room, room_error
 from projections.rooms.domain.limits import LABELS_MAX
 from projections.rooms.domain.name_matching import normalize_name

@@ -17,7 +17,7 @@ from projections.rooms.domain.catalog import Catalog, Room, default_catalog
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 if TYPE_CHECKING:
-    from nodes.imports.columns import Column
+    from nodes.imports.tables.columns import Column
     from projections.rooms.machine import RoomsMachine
 
 
@@ -63,7 +63,7 @@ def describe_reserved_rooms_column(config: ClusterConfig) -> str | None:
     """
     if config.catalog is None:
         return None
-    from nodes.imports.columns import FACULTY, KEPT_FOR
+    from nodes.imports.tables.columns import FACULTY, KEPT_FOR
 
     catalog, columns = _read_catalog(config.catalog, _reserving_faculties(config))
     reserved_count = sum(bool(room.kept_for) for room in catalog.single_rooms)

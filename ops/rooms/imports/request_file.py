@@ -14,8 +14,8 @@ from typing import Any, Final
 import click
 
 from es.replication.fold import Fold
+from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
-from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed

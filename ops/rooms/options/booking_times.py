@@ -53,12 +53,12 @@ def parse_dates_option(
 
 
 def _contains_dates(times_text: str, weeks: Weeks) -> bool:
-    from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+    from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
 
     with suppress(TimeParseError):
         if MeetingTimeParser([times_text]).read(times_text):
             return False  # the common case does not need the date parser, which is slow to import
-    from nodes.imports.single_date import has_dated_meetings
+    from nodes.imports.times.single_date import has_dated_meetings
 
     has_dates = has_dated_meetings(times_text)
     if has_dates and weeks:
@@ -67,7 +67,7 @@ def _contains_dates(times_text: str, weeks: Weeks) -> bool:
 
 
 def _parse_dates(times_text: str, calendar: TermCalendar | None, *, needs_calendar: bool) -> tuple[DatedSpan, ...]:
-    from nodes.imports.single_date import UnbookableDate, parse_dates
+    from nodes.imports.times.single_date import UnbookableDate, parse_dates
 
     with _convert_to_usage_errors(times_text):
         if calendar is None and needs_calendar:
@@ -86,8 +86,8 @@ def _parse_dates(times_text: str, calendar: TermCalendar | None, *, needs_calend
 
 @contextmanager
 def _convert_to_usage_errors(times_text: str) -> Iterator[None]:
-    from nodes.imports.single_date import UnbookableDate
-    from nodes.imports.time_parser import TimeParseError
+    from nodes.imports.times.single_date import UnbookableDate
+    from nodes.imports.times.time_parser import TimeParseError
     from ops.text.translations import get_translations
 
     try:

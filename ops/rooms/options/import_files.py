@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from nodes.config.cluster import single_host_config
-from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import DURATION_OPTION, WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import read_content
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
-from nodes.imports.table_detection import ALL_SHEETS
+from nodes.imports.tables.columns import IGNORED, Column
+from nodes.imports.tables.table_detection import ALL_SHEETS
 from ops.config.directory import FACULTIES, is_cluster_directory
 from ops.config.sample_faculties import sample_faculty_names
 from ops.services.logged_settings import current_configuration

@@ -13,7 +13,7 @@ def parse_hours_option(
     """Parse `--when` and print its interpretation to stderr. Return () if it is absent; raise UsageError if invalid."""
     if times_text is None:
         return ()
-    from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+    from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
 
     try:
         hours = MeetingTimeParser([times_text]).read(times_text)

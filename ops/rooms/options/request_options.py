@@ -161,7 +161,7 @@ class RequestOptions(NamedTuple):
 
 
 def _starts_with_time(times_text: str) -> bool:
-    from nodes.imports.time_parser import starts_with_time  # slow to import
+    from nodes.imports.times.time_parser import starts_with_time  # slow to import
 
     return starts_with_time(times_text)
 

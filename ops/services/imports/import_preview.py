@@ -8,8 +8,8 @@ from typing import Final
 
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.requests import RequestImport
-from nodes.imports.sections import SkippedRow
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.planning.import_options import ImportOptions, ListContext

@@ -8,8 +8,8 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.requests import CrossListing, RequestImport
-from nodes.imports.sections import SkippedRow
 from nodes.rooms.wire import result_message
 from nodes.rooms.wire.schema import Res
 from ops.services.imports.bulk_submit import BulkSubmission, current_rooms

@@ -13,7 +13,7 @@ from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, SourceRow, read_candidate_tables
 from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
-from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from nodes.imports.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.row_matching import ANY_FACULTY, TermRequest, TermRequests
 from ops.terminal.output import escape_csv_field, printable_text
 from ops.terminal.time_zone import configured_zone

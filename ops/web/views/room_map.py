@@ -18,7 +18,7 @@ from starlette.requests import Request
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.single_date import has_dated_meetings
+from nodes.imports.times.single_date import has_dated_meetings
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from ops.services.term_dates import find_term_calendar
 from ops.terminal import time_zone

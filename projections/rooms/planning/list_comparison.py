@@ -531,7 +531,7 @@ class ListComparison:
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
 
-    An earlier release read the row differently (see `nodes.imports.released_ids`), so it needs no further room.
+    An earlier release read the row differently (see `nodes.imports.courses.released_ids`), so it needs no further room.
     """
     bookings = [booking for booking in (row.booking, *row.candidates) if booking and booking.is_active]
     if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):

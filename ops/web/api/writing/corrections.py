@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from es.name_validation import TEXT_CHARS_MAX, normalize_nfc
-from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, TermChangeReply

@@ -13,18 +13,18 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
-from nodes.imports.cells import is_placeholder
-from nodes.imports.details import fit_details_to_limits
+from nodes.imports.courses.details import fit_details_to_limits
+from nodes.imports.courses.named_rooms import RoomFinder
+from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
-from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_import import with_first_preference, with_named_room
 from nodes.imports.request_rows import DATES
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
-from nodes.imports.sections import SkippedRow
-from nodes.imports.time_parser import mentions_time
+from nodes.imports.tables.cells import is_placeholder
+from nodes.imports.times.time_parser import mentions_time
 from ops.web.api.endpoints import INTEGER_MAX, Input
 from ops.web.api.problems import ApiError
 from ops.web.api.writing.fields import parse_dates

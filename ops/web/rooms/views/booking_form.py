@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from es.name_validation import clean_text, find_name_error
-from nodes.imports.cells import split_labels
+from nodes.imports.tables.cells import split_labels
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.services.new_requests import apply_date_range, validate_details
 from ops.terminal.time_zone import today

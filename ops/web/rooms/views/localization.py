@@ -9,8 +9,8 @@ from urllib.parse import urlencode
 from starlette.datastructures import FormData
 from starlette.responses import RedirectResponse, Response
 
-from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.tables.columns import IGNORED, Column
 from nodes.rooms.wire.schema import Res
 from ops.cluster.grants.store import SIGNED_OUT
 from ops.text.dates import date_in_words, meetings_in_words

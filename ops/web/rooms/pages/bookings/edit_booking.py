@@ -12,7 +12,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.imports.cells import split_labels
+from nodes.imports.tables.cells import split_labels
 from nodes.rooms.wire.schema import Res
 from ops.services.correction_scope import InvalidCorrection
 from ops.text.dates import requested_times_in_words

@@ -16,7 +16,7 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.cells import split_labels
+from nodes.imports.tables.cells import split_labels
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.services.imports.term_for_import import inherit_denied_row_origin

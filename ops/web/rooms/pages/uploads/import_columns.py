@@ -16,16 +16,16 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from nodes.imports import columns as fields
 from nodes.imports import request_rows
-from nodes.imports.cells import parse_whole_number
-from nodes.imports.columns import IGNORED, ColumnVocabulary, format_columns_option
-from nodes.imports.durations import DURATION_MINUTES_MAX
-from nodes.imports.file_outline import read_file_outline
 from nodes.imports.files.diagnostics import DURATION_OPTION, InvalidImportFile
 from nodes.imports.requests import RequestImport
 from nodes.imports.rooms import RoomImport
-from nodes.imports.table_detection import ALL_SHEETS
+from nodes.imports.tables import columns as fields
+from nodes.imports.tables.cells import parse_whole_number
+from nodes.imports.tables.columns import IGNORED, ColumnVocabulary, format_columns_option
+from nodes.imports.tables.file_outline import read_file_outline
+from nodes.imports.tables.table_detection import ALL_SHEETS
+from nodes.imports.times.durations import DURATION_MINUTES_MAX
 from ops.web.actions.uploads import FileReview, Uploads
 from ops.web.rooms.views.localization import import_error_in_words, sheet_names_from_form
 from ops.web.server import render_template, translations_for

@@ -7,7 +7,7 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.columns import IGNORED
+from nodes.imports.tables.columns import IGNORED
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.text.dates import requested_times_in_words

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.time_parser import MeetingTimeParser
+from nodes.imports.times.time_parser import MeetingTimeParser
 from ops.text.meeting_times import hours_in_words, prevent_line_breaks
 from ops.text.translations import LANGUAGES, get_translations
 from ops.web.rooms.views.week_grid import GridBlock, build_grid_blocks, grid_extent_for

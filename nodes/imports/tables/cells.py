@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import clean_text
-from nodes.imports.calendar_names import fold_case, load_all_languages
+from nodes.imports.times.calendar_names import fold_case, load_all_languages
 from projections.rooms.domain.name_matching import normalize_name
 
 _WORD: Final = re.compile(r"[^\W_]+")

@@ -9,13 +9,13 @@ from statistics import median
 from typing import Final
 
 from nodes.imports.ambiguous_columns import id_columns
-from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
-from nodes.imports.columns import SEATS, SEATS_WORDS, cell_at, field_for_title
-from nodes.imports.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
+from nodes.imports.courses.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import SECTIONS
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from nodes.imports.tables.columns import SEATS, SEATS_WORDS, cell_at, field_for_title
+from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX
 
 _GROUPED: Final = re.compile(r"[1-9]\d?[,.' \u2019]\d{3}")

@@ -12,14 +12,18 @@ from functools import cached_property
 from typing import Final
 
 from es.name_validation import normalize_nfc
-from nodes.imports.cells import (
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_row_limit
+from nodes.imports.files.workbook import HEADER_ROWS_MAX
+from nodes.imports.room_types import is_generic_room_type, kind_of
+from nodes.imports.tables.cells import (
     detect_spreadsheet_conversion,
     is_placeholder,
     means_no,
     parse_whole_number,
     split_labels,
 )
-from nodes.imports.columns import (
+from nodes.imports.tables.columns import (
     BUILDING,
     DAYS,
     FACULTY,
@@ -43,12 +47,8 @@ from nodes.imports.columns import (
     parse_column_names,
     truncate_for_message,
 )
-from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_row_limit
-from nodes.imports.files.workbook import HEADER_ROWS_MAX
-from nodes.imports.room_types import is_generic_room_type, kind_of
-from nodes.imports.row_cleanup import strip_zero_decimals, with_normalized_numbers
-from nodes.imports.time_parser import are_mostly_times, are_weekday_cells, is_time
+from nodes.imports.tables.row_cleanup import strip_zero_decimals, with_normalized_numbers
+from nodes.imports.times.time_parser import are_mostly_times, are_weekday_cells, is_time
 from projections.rooms.domain.catalog import CLASSROOM
 from projections.rooms.domain.name_matching import normalize_name
 

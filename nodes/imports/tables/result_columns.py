@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import ColumnVocabulary, cell_at, find_header_row, parse_column_names
 from nodes.imports.files.csv_editor import edit_csv
 from nodes.imports.files.sheet_xml import is_xlsx
 from nodes.imports.files.tables import SEPARATORS, DecodedFile, Row, SourceRow, Table
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
 from nodes.imports.files.xlsx_editor import SheetCells, edit_xlsx, values_as_xlsx
-from nodes.imports.table_detection import find_title_row, select_tables
+from nodes.imports.tables.columns import ColumnVocabulary, cell_at, find_header_row, parse_column_names
+from nodes.imports.tables.table_detection import find_title_row, select_tables
 from projections.rooms.planning.preview import ImportedRequest
 
 TITLES: Final = ("Aulario room", "Aulario note")

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from nodes.imports.courses.sections import ImportedSection
 from nodes.imports.files.tables import Row
-from nodes.imports.meeting_rows import RowTimesParser
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_rows import RequestRowParser
-from nodes.imports.sections import ImportedSection
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.meeting_rows import RowTimesParser
 
 
 def rows_of_older_releases(

@@ -8,13 +8,13 @@ from functools import lru_cache
 from typing import Final
 
 from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
-from nodes.imports.cells import means_no, word_set, words_in
-from nodes.imports.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
+from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import NOTE
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import means_no, word_set, words_in
+from nodes.imports.tables.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
+from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.name_matching import normalize_name
 
 # The patterns match words as `_normalized_words` returns them.

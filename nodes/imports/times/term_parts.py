@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from nodes.imports.cells import words_in
-from nodes.imports.columns import IGNORED, cell_at, truncate_for_message
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import NOTE
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import words_in
+from nodes.imports.tables.columns import IGNORED, cell_at, truncate_for_message
+from nodes.imports.tables.table_detection import DetectedTable
 
 _TITLE: Final = re.compile(
     r"ptrm|pot|part (?:of )?term(?: code)?|(?:term|semester) (?:part|half|length|session)|sub ?term|session code|"

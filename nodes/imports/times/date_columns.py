@@ -13,14 +13,14 @@ from datetime import datetime
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from nodes.imports.cells import word_set, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, cell_at
-from nodes.imports.date_parser import cells_with_dates, split_date_and_time
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.request_rows import DATE_WORDS, DATES, WEEKDAYS, WEEKS
-from nodes.imports.row_cleanup import with_cell
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import starts_with_time
+from nodes.imports.tables.cells import word_set, words_in
+from nodes.imports.tables.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, cell_at
+from nodes.imports.tables.row_cleanup import with_cell
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.date_parser import cells_with_dates, split_date_and_time
+from nodes.imports.times.time_parser import starts_with_time
 
 _WITH_OFFSET: Final = re.compile(
     r"\d{4}-\d\d-\d\d[T ](?P<time>\d\d:\d\d)(?P<seconds>:\d\d(?:\.\d+)?)? ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)"

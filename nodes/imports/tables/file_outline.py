@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from nodes.imports.columns import ColumnVocabulary, cell_at, find_header_row, truncate_for_message
 from nodes.imports.files.tables import read_candidate_tables
-from nodes.imports.table_detection import find_first_multi_cell_row, has_values, select_tables
+from nodes.imports.tables.columns import ColumnVocabulary, cell_at, find_header_row, truncate_for_message
+from nodes.imports.tables.table_detection import find_first_multi_cell_row, has_values, select_tables
 
 COLUMNS_MAX: Final = 200
 _SHOWN_ROWS: Final = 5

@@ -8,9 +8,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
-from nodes.imports.calendar_names import BUILT_IN, Language, load_all_languages, split_words
-from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.diagnostics import Diagnostic
+from nodes.imports.tables.cells import word_set, words_in
+from nodes.imports.times.calendar_names import BUILT_IN, Language, load_all_languages, split_words
 from projections.rooms.domain.meeting_times import DAYS
 
 MONDAY, FRIDAY, SUNDAY = 0, 4, 6

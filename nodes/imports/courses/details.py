@@ -7,13 +7,13 @@ from functools import lru_cache
 from typing import Final
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.imports.cells import detect_spreadsheet_conversion, is_placeholder
-from nodes.imports.columns import cell_at
-from nodes.imports.extra_columns import extra_field_for_title
+from nodes.imports.courses.extra_columns import extra_field_for_title
 from nodes.imports.files.diagnostics import Diagnostics, RowLocation
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DETAIL, DETAIL_FIELDS, DETAIL_PREFIX, PROGRAM, TITLE
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import detect_spreadsheet_conversion, is_placeholder
+from nodes.imports.tables.columns import cell_at
+from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
 from projections.rooms.domain.requirements import NamedTexts
 

@@ -13,14 +13,14 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
-from nodes.imports.cells import is_placeholder, means_no, word_set, words_in
-from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
+from nodes.imports.courses.named_rooms import RoomFinder
+from nodes.imports.courses.sections import ImportedSection, is_room_name
 from nodes.imports.files.tables import Row
 from nodes.imports.list_options import TermDetails
-from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import ParsedRequestRow
-from nodes.imports.sections import ImportedSection, is_room_name
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import is_placeholder, means_no, word_set, words_in
+from nodes.imports.tables.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
+from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name

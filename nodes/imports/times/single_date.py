@@ -9,9 +9,9 @@ from datetime import date, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.imports.calendar_names import fold_case, load_all_languages
-from nodes.imports.date_parser import DateParser
-from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+from nodes.imports.times.calendar_names import fold_case, load_all_languages
+from nodes.imports.times.date_parser import DateParser
+from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

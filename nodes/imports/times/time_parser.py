@@ -12,9 +12,9 @@ from itertools import compress
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.calendar_names import BUILT_IN_DAYS, fold_case
-from nodes.imports.weekdays import FRIDAY, WeekdayParser, languages_of_titles
-from nodes.imports.weekdays import TimeParseError as TimeParseError
+from nodes.imports.times.calendar_names import BUILT_IN_DAYS, fold_case
+from nodes.imports.times.weekdays import FRIDAY, WeekdayParser, languages_of_titles
+from nodes.imports.times.weekdays import TimeParseError as TimeParseError
 from projections.rooms.domain.limits import MEETINGS_MAX
 from projections.rooms.domain.meeting_times import (
     DAYS,

@@ -7,13 +7,13 @@ from contextlib import suppress
 from datetime import date, timedelta
 from typing import Final
 
-from nodes.imports.cells import is_placeholder
-from nodes.imports.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.weekdays import TimeParseError
+from nodes.imports.tables.cells import is_placeholder
+from nodes.imports.tables.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, field_for_title
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
+from nodes.imports.times.weekdays import TimeParseError
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _HALF_A_TERM: Final = timedelta(weeks=13)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import cache
 
-from nodes.imports.cells import is_placeholder, split_labels, words_in
-from nodes.imports.columns import cell_at
 from nodes.imports.files.tables import Row
 from nodes.imports.rooms import NO_BUILDING, prefix_with_building
+from nodes.imports.tables.cells import is_placeholder, split_labels, words_in
+from nodes.imports.tables.columns import cell_at
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.name_matching import normalize_name
 

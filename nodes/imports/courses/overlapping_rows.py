@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, room_columns
-from nodes.imports.cells import words_in
-from nodes.imports.columns import BUILDING, ROOM, cell_at
+from nodes.imports.courses.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.meeting_rows import RowTimesParser
-from nodes.imports.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import words_in
+from nodes.imports.tables.columns import BUILDING, ROOM, cell_at
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.meeting_rows import RowTimesParser
 from projections.rooms.domain.meeting_times import Hours, are_valid_hours, hours_overlap, meetings, sorted_hours
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.row_dates import is_short_event

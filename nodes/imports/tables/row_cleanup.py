@@ -6,9 +6,9 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from nodes.imports.cells import parse_whole_number, word_set, words_in
-from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at
 from nodes.imports.files.tables import Row
+from nodes.imports.tables.cells import parse_whole_number, word_set, words_in
+from nodes.imports.tables.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 _THOUSANDS: Final = re.compile(r"[1-9]\d?([,.' \u2019])\d{3}")

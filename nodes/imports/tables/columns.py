@@ -8,9 +8,9 @@ from itertools import pairwise, zip_longest
 from operator import itemgetter
 from typing import Final, NamedTuple, TypeVar
 
-from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.tables import Row, Table
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
+from nodes.imports.tables.cells import word_set, words_in
 
 IGNORED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"

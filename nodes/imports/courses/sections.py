@@ -9,18 +9,28 @@ from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
-from nodes.imports.cells import detect_spreadsheet_conversion, means_no, words_in
-from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, truncate_for_message
-from nodes.imports.date_columns import detect_date_columns
-from nodes.imports.extra_columns import mark_named_extra_columns
+from nodes.imports.courses.extra_columns import mark_named_extra_columns
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.list_options import ListOptions
-from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
-from nodes.imports.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
-from nodes.imports.table_detection import DetectedTable, find_table
-from nodes.imports.time_parser import TimeParseError
+from nodes.imports.tables.cells import detect_spreadsheet_conversion, means_no, words_in
+from nodes.imports.tables.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    SEATS,
+    UNTIL,
+    cell_at,
+    truncate_for_message,
+)
+from nodes.imports.tables.table_detection import DetectedTable, find_table
+from nodes.imports.times.date_columns import detect_date_columns
+from nodes.imports.times.meeting_rows import RowTimesParser, RowWeeksParser
+from nodes.imports.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
+from nodes.imports.times.time_parser import TimeParseError
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,

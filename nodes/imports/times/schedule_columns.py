@@ -9,13 +9,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from nodes.imports.calendar_names import fold_case, split_words
-from nodes.imports.cells import is_placeholder, parse_whole_number, word_set, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
-from nodes.imports.date_columns import are_mostly_datetimes
-from nodes.imports.date_parser import is_serial_date, split_date_and_time
 from nodes.imports.files.diagnostics import Diagnostic
-from nodes.imports.meeting_rows import RowTimesParser, weekdays_of
 from nodes.imports.request_rows import (
     CLASSROOMS,
     DATES,
@@ -29,16 +23,22 @@ from nodes.imports.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from nodes.imports.row_dates import RowDates
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import (
+from nodes.imports.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from nodes.imports.tables.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.calendar_names import fold_case, split_words
+from nodes.imports.times.date_columns import are_mostly_datetimes
+from nodes.imports.times.date_parser import is_serial_date, split_date_and_time
+from nodes.imports.times.meeting_rows import RowTimesParser, weekdays_of
+from nodes.imports.times.row_dates import RowDates
+from nodes.imports.times.time_parser import (
     are_mostly_times,
     are_weekday_initials,
     is_time,
     mentions_time,
     starts_with_time,
 )
-from nodes.imports.weekdays import TimeParseError, weekdays_of_titles
+from nodes.imports.times.weekdays import TimeParseError, weekdays_of_titles
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
 )

@@ -6,8 +6,8 @@ import re
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.cells import word_set, words_in
-from nodes.imports.weekdays import TimeParseError
+from nodes.imports.tables.cells import word_set, words_in
+from nodes.imports.times.weekdays import TimeParseError
 
 HOUR_WORDS: Final = "h hr hrs hour hours hora horas heure heures ore std stunde stunden"
 MINUTE_WORDS: Final = "min mins minute minutes minuto minutos minuten minuti"

@@ -10,9 +10,6 @@ from dataclasses import replace
 from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
-from nodes.imports.cells import parse_whole_number, word_set, words_in
-from nodes.imports.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column
-from nodes.imports.durations import HOUR_WORDS, MINUTE_WORDS
 from nodes.imports.request_rows import (
     CONTACT,
     DETAIL,
@@ -26,7 +23,10 @@ from nodes.imports.request_rows import (
     STUDENTS_WORDS,
     TITLE,
 )
-from nodes.imports.table_detection import DetectedTable
+from nodes.imports.tables.cells import parse_whole_number, word_set, words_in
+from nodes.imports.tables.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.durations import HOUR_WORDS, MINUTE_WORDS
 
 ENROLLMENT_WORDS: Final = word_set(f"{STUDENTS_WORDS} enrolled enrollment enrolment enroll enrl registered")
 LIMIT_WORDS: Final = word_set("max maximum maximo maxima limit limite cap cupo cupos vagas")

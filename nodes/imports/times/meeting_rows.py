@@ -16,10 +16,7 @@ from operator import or_
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import is_serial_date, split_date_and_time
-from nodes.imports.durations import is_assumed_to_be_hours, parse_duration_minutes
+from nodes.imports.courses.roomless_rows import means_no_time
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import (
@@ -28,10 +25,13 @@ from nodes.imports.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from nodes.imports.roomless_rows import means_no_time
-from nodes.imports.row_dates import RowDates
-from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import (
+from nodes.imports.tables.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
+from nodes.imports.tables.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
+from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.times.date_parser import is_serial_date, split_date_and_time
+from nodes.imports.times.durations import is_assumed_to_be_hours, parse_duration_minutes
+from nodes.imports.times.row_dates import RowDates
+from nodes.imports.times.time_parser import (
     EARLIEST,
     LONGEST,
     MeetingTimeParser,
@@ -40,7 +40,7 @@ from nodes.imports.time_parser import (
     parse_start_without_end,
     starts_with_time,
 )
-from nodes.imports.weekdays import SUNDAY, TimeParseError
+from nodes.imports.times.weekdays import SUNDAY, TimeParseError
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,

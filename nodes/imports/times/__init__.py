@@ -1,0 +1,1 @@
+"""Read days, times and dates from cells and columns."""
