@@ -75,7 +75,7 @@ class GridColumn(NamedTuple):
 
 
 def request_url(term: str, room: Room, times: str) -> str:
-    """Return the URL of the request form (`pages.new_request`) for a room, with the meeting times as one types them."""
+    """Return the URL of the request form (`new_request`) for a room, with the meeting times as one types them."""
     kind = "laboratorios" if room.kind == LAB else "salones"
     return url_with_query("/pedir", {"periodo": term, kind: "1", "necesita": room.id, "cuando": times})
 

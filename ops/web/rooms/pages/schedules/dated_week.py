@@ -1,4 +1,4 @@
-"""One week of a room, course, section or instructor with its real dates, and the search for them. See `pages.week`."""
+"""One week of a room, course, section or instructor with its real dates, and the search for them. See `schedules.week`."""
 
 from __future__ import annotations
 

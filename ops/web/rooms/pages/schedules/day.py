@@ -1,4 +1,4 @@
-"""The day grid: the rooms of each building against the hours of one date. /aulas serves it (see `pages.rooms`)."""
+"""The day grid: the rooms of each building against the hours of one date. /aulas serves it (see `schedules.rooms`)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/aulas: the day grid (`pages.day`) or the room map, whose panel shows who has a room, since when and why."""
+"""/aulas: the day grid (`schedules.day`) or the room map, whose panel shows who has a room, since when and why."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """/aulas/semana: the week of a room or program. This module draws the typical week, for door signs and terms
-without dates, and passes other requests to `pages.dated_week`.
+without dates, and passes other requests to `schedules.dated_week`.
 
 /aulas/semana.xlsx and .csv serve a timetable as a download.
 """
