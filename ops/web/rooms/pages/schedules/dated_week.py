@@ -1,4 +1,4 @@
-"""One week of a room, course, section or instructor with its real dates, and the search for them. See `schedules.week`."""
+"""One week of a room, course, section or instructor with its real dates, and the search for them."""
 
 from __future__ import annotations
 
