@@ -2,21 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Final
 
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, principal
-from nodes.rooms.wire.schema import (
-    CloseRequest,
-    CorrectRequest,
-    DatesRequest,
-    DirectoryRequest,
-    OpenRequest,
-    PlacementsRequest,
-    ReinstateRequest,
-    ReleaseRequest,
-    ServerRequest,
-)
+from nodes.rooms.wire.request_types import REQUEST_TYPES
+from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ServerRequest
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportStarted
@@ -24,18 +14,6 @@ from projections.rooms.domain.limits import TEXT_CHARS_MAX
 
 PROGRAMS: Final = "programs"
 """Name of the listener on which a faculty serves its programs. It accepts only one message type."""
-
-
-_OF_FACULTIES: Final = (Reserve, Answer, ReleaseRequest, ReinstateRequest, CorrectRequest, PlacementsRequest)
-OF_OPERATORS: Final = (
-    ReleaseRequest,
-    ReinstateRequest,
-    CloseRequest,
-    OpenRequest,
-    CorrectRequest,
-    PlacementsRequest,
-    DatesRequest,
-)
 
 
 class _RoomsRoles(RolePermissions):
@@ -49,27 +27,14 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
     KINDS,
     {
         REQUESTS: {
-            "faculty": (*_OF_FACULTIES, DirectoryRequest),
-            "operator": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
-            "web": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
+            "faculty": tuple(kind for kind, request_type in REQUEST_TYPES.items() if not request_type.operators_only),
+            "operator": tuple(REQUEST_TYPES),
+            "web": tuple(REQUEST_TYPES),
         },
         HEARTBEATS: dict.fromkeys(("server", "faculty", "web", "operator", "auditor"), NOTHING),
         PROGRAMS: {"program": NOTHING},
     },
 )
-
-_ACTIONS: Final[Mapping[type, str]] = {
-    Reserve: "request rooms",
-    Answer: "answer a proposal",
-    ReleaseRequest: "release an allocation",
-    ReinstateRequest: "reinstate an allocation",
-    CloseRequest: "close a term",
-    OpenRequest: "open a term",
-    CorrectRequest: "change room allocations",
-    PlacementsRequest: "change room allocations",
-    DatesRequest: "set the dates of a term",
-    DirectoryRequest: "change the directory",
-}
 
 
 def acting_principal(peer: Principal, request: ServerRequest) -> Principal:
@@ -106,7 +71,7 @@ def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: in
 
 def _why_not_permitted(peer: Principal, request: ServerRequest, faculty_id: int | None) -> str | None:
     if not ROLES.may_ask(REQUESTS, peer, request) or (peer.kind != "faculty" and _lacks_required_field(peer, request)):
-        return f"the key of {f'{peer.kind} {peer.name}'.rstrip()} may not {_ACTIONS[type(request)]}"
+        return f"the key of {f'{peer.kind} {peer.name}'.rstrip()} may not {REQUEST_TYPES[type(request)].action}"
     if isinstance(request, DirectoryRequest):
         change = request.change
         is_own = isinstance(change, ImportStarted) and set(map(str, change.faculty_ids)) == {peer.name}

@@ -17,18 +17,15 @@ from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reache
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
 from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.messages import RegistrarRequest as RegistrarRequest
 from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import (
     CorrectRequest,
-    DirectoryRequest,
     DroppedMessage,
     InvalidMessage,
     PlacementsRequest,
     RegistrarAnswer,
-    ReinstateRequest,
-    ReleaseRequest,
     Res,
-    TermRequest,
 )
 from nodes.transport import sockets
 from nodes.transport.encoding import SINGLE_NODES_MAX, Encoding, pack_single_payload
@@ -47,7 +44,6 @@ shorter, because a request without enough time for a reply leaves the outcome un
 PAUSE_S: Final = 0.1
 """Pause between rounds while there is no primary."""
 
-RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
 Request: TypeAlias = RegistrarRequest | Reserve | Answer
 """Any request to a server. A client with a faculty's key may also reserve rooms and answer proposals."""
 

@@ -18,6 +18,7 @@ from prometheus_client.registry import Collector
 from es.replication.replica import Replica
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.rooms.wire.messages import FAILED
+from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import NOT_ACTIVE, SERVER_STATUSES
 from projections.rooms import machine
 from projections.rooms.commands import (
@@ -40,23 +41,14 @@ OVERLOAD: Final = "OVERLOAD"
 LEGS: Final = ("sol_prop", "ack_res", "sol_res")
 """Transaction stages: request to proposal, answer to result, and request to result if there is no proposal."""
 
-RELEASE: Final = "release"
-CLOSE: Final = "close"
-OPEN: Final = "open"
-CORRECT: Final = "correct"
-DIRECTORY: Final = "directory"
-VERBS: Final = (RELEASE, CLOSE, OPEN, CORRECT, DIRECTORY)
+VERBS: Final = tuple(dict.fromkeys(row.label for row in REQUEST_TYPES.values() if row.command is not None))
 """Administrative requests, which are not part of a transaction."""
 
 PATTERNS: Final = ("async", "lbb")
 ALERTS: Final = (NOT_ENOUGH_ROOMS, LABS_EXHAUSTED, OVERLOAD)
 REFUSAL_CODES: Final = (BUSY, FAILED, LIMIT_REACHED, NOT_ACTIVE)
 REGISTRAR_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
-    RELEASE: (CANCELED, INVALID, UNAVAILABLE),
-    CLOSE: (ACCEPTED, INVALID, UNAVAILABLE),
-    OPEN: (ACCEPTED, INVALID, UNAVAILABLE),
-    CORRECT: (ACCEPTED, INVALID, UNAVAILABLE),
-    DIRECTORY: (ACCEPTED, INVALID, UNAVAILABLE),
+    verb: (CANCELED if verb == "release" else ACCEPTED, INVALID, UNAVAILABLE) for verb in VERBS
 }
 """Possible statuses by administrative operation. Success is CANCELED for a release, and ACCEPTED for the others."""
 

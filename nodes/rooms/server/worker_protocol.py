@@ -6,7 +6,7 @@ Each job or result is a msgpack array in its own frame:
     worker → broker   [READY, pid]   [DECODED, job, encoding, is_array, [[tag, fields …] …]]   [ENCODED, job, payload]
 
 Jobs dispatched together share one multipart message, and so do their results. A client message is represented as its
-tag followed by its fields. These are not validated again, because both ends run the same code.
+tag (its class name) followed by its fields. These are not validated again, because both ends run the same code.
 """
 
 from __future__ import annotations
@@ -18,17 +18,14 @@ import msgpack
 
 from nodes.rooms import wire
 from nodes.rooms.wire.schema import (
-    CloseRequest,
+    SHAPES,
     CorrectRequest,
-    DatesRequest,
     DirectoryRequest,
     DroppedMessage,
     InvalidMessage,
     OpenRequest,
     PlacementsRequest,
     Receipt,
-    ReinstateRequest,
-    ReleaseRequest,
     Res,
     ServerRequest,
     TermChangeReply,
@@ -37,13 +34,10 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import (
     Amendment,
-    Answer,
     Change,
     Days,
     DetailedReason,
     PlacementChange,
-    Proposal,
-    Reserve,
     RoomPeriod,
 )
 from projections.rooms.directory.events import DIRECTORY_TYPES
@@ -59,24 +53,7 @@ DECODED: Final = "decoded"
 ENCODE: Final = "encode"
 ENCODED: Final = "encoded"
 
-_TAGS: Final[dict[str, Any]] = {
-    "reserve": Reserve,
-    "answer": Answer,
-    "invalid": InvalidMessage,
-    "dropped": DroppedMessage,
-    "proposal": Proposal,
-    "res": Res,
-    "release": ReleaseRequest,
-    "reinstate": ReinstateRequest,
-    "close": CloseRequest,
-    "closed": TermClosedReply,
-    "open": OpenRequest,
-    "correct": CorrectRequest,
-    "placements": PlacementsRequest,
-    "dates": DatesRequest,
-    "directory": DirectoryRequest,
-    "settled": TermChangeReply,
-}
+_TAGS: Final[dict[str, Any]] = {kind.__name__: kind for kind in (*SHAPES, InvalidMessage, DroppedMessage)}
 _REQUIREMENTS_INDEX: Final = {
     tag: message._fields.index("fit") for tag, message in _TAGS.items() if "fit" in message._fields
 }
@@ -89,8 +66,6 @@ _ATTRIBUTION_INDEX: Final = {
     tag: message._fields.index("attribution") for tag, message in _TAGS.items() if "attribution" in message._fields
 }
 
-_TAG_OF: Final = {message: tag for tag, message in _TAGS.items()}
-
 pack = msgpack.Packer(use_bin_type=True).pack
 
 
@@ -102,17 +77,19 @@ def unpack(data: bytes) -> tuple[Any, ...]:
 
 def to_tagged_tuple(message: Any) -> tuple[Any, ...]:
     """Convert a message to a tuple of its type tag and fields."""
+    tag = type(message).__name__
     if type(message) is Res and isinstance(reason := message.reason, DetailedReason):
-        return ("res", *message[:3], (str(reason), reason.code, reason.values), *message[4:])
+        return (tag, *message[:3], (str(reason), reason.code, reason.values), *message[4:])
     if type(message) is DirectoryRequest:
         change = message.change
-        return ("directory", message.transaction_id, (type(change).__name__, change), message.attribution)
-    return (_TAG_OF[type(message)], *message)
+        return (tag, message.transaction_id, (type(change).__name__, change), message.attribution)
+    return (tag, *message)
 
 
 def from_tagged_tuple(tagged_message: tuple[Any, ...]) -> Any:
     """Rebuild a message from the output of `to_tagged_tuple`."""
     tag, *fields = tagged_message
+    kind = _TAGS[tag]
     index = _REQUIREMENTS_INDEX.get(tag)
     if index is not None and fields[index] is not None:
         fields[index] = Requirements.from_stored(fields[index])
@@ -121,29 +98,29 @@ def from_tagged_tuple(tagged_message: tuple[Any, ...]) -> Any:
     index = _ATTRIBUTION_INDEX.get(tag)
     if index is not None and index < len(fields) and fields[index] is not None:
         fields[index] = Attribution(*fields[index])
-    if tag == "res" and type(fields[3]) is tuple:
+    if kind is Res and type(fields[3]) is tuple:
         fields[3] = DetailedReason.of(*fields[3])
-    if tag == "res" and fields[7] is not None:
+    if kind is Res and fields[7] is not None:
         fields[7] = Receipt(*fields[7])
-    elif tag == "closed":
+    elif kind is TermClosedReply:
         fields[5] = Receipt(*fields[5])
-    elif tag == "settled":
+    elif kind is TermChangeReply:
         fields[2] = None if fields[2] is None else Receipt(*fields[2])
         fields[3] = tuple(PlacementChange(*change).as_simple_change() for change in fields[3])
-    elif tag == "correct":
+    elif kind is CorrectRequest:
         fields[5] = tuple(Change(*change) for change in fields[5])
-    elif tag == "placements":
+    elif kind is PlacementsRequest:
         fields[5] = tuple(PlacementChange(*change).as_simple_change() for change in fields[5])
         fields[6] = None if fields[6] is None else tuple(starmap(Period, fields[6]))
         fields[7] = tuple(starmap(Amendment, fields[7]))
         fields[10] = tuple(starmap(RoomPeriod, fields[10]))
-    elif tag == "directory":
+    elif kind is DirectoryRequest:
         name, values = fields[1]
         fields[1] = DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
-    elif tag == "open":
+    elif kind is OpenRequest:
         rooms = [Room(*room) for room in fields[2]]
         fields[2] = tuple(room._replace(kept_for=tuple(starmap(OwningFaculty, room.kept_for))) for room in rooms)
-    return _TAGS[tag](*fields)
+    return kind(*fields)
 
 
 def decode_job(payload: bytes) -> tuple[str, bool, list[tuple[Any, ...]]]:

@@ -287,6 +287,7 @@ UNREADABLE_WHYS.
 
 Malformed: TypeAlias = InvalidMessage | DroppedMessage
 TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest
-ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
+RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
+ServerRequest: TypeAlias = Reserve | Answer | RegistrarRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
 AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest

@@ -1,0 +1,48 @@
+"""The types of request that a server accepts. Decoding, authorization, workers and metrics all read this table."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from nodes.rooms.wire.messages import (
+    CloseRequest,
+    CorrectRequest,
+    DatesRequest,
+    DirectoryRequest,
+    OpenRequest,
+    PlacementsRequest,
+    ReinstateRequest,
+    ReleaseRequest,
+)
+from projections.rooms import commands
+from projections.rooms.directory.commands import ChangeDirectory
+
+
+class RequestType(NamedTuple):
+    """How a server handles one type of request.
+
+    - `command`: the command of an administrative request, which has the request's fields and an actor. None if the
+      request is a step of a transaction, and is its own command
+    - `label`: its metric label, which is the transaction stage that it completes or the administrative operation
+    - `action`: completes the refusal "the key of faculty 1 may not ..."
+    - `operators_only`: whether faculties may not send it. `nodes.rooms.permissions` limits them to their own bookings
+    """
+
+    command: type[Any] | None
+    label: str
+    action: str
+    operators_only: bool = False
+
+
+REQUEST_TYPES: Final[dict[type[Any], RequestType]] = {
+    commands.Reserve: RequestType(None, "sol_res", "request rooms"),
+    commands.Answer: RequestType(None, "ack_res", "answer a proposal"),
+    ReleaseRequest: RequestType(commands.Release, "release", "release an allocation"),
+    ReinstateRequest: RequestType(commands.Reinstate, "release", "reinstate an allocation"),
+    CloseRequest: RequestType(commands.CloseTerm, "close", "close a term", operators_only=True),
+    OpenRequest: RequestType(commands.OpenTerm, "open", "open a term", operators_only=True),
+    CorrectRequest: RequestType(commands.Correct, "correct", "change room allocations"),
+    PlacementsRequest: RequestType(commands.CorrectPlacements, "correct", "change room allocations"),
+    DatesRequest: RequestType(commands.SetTermDates, "open", "set the dates of a term", operators_only=True),
+    DirectoryRequest: RequestType(ChangeDirectory, "directory", "change the directory"),
+}
