@@ -32,6 +32,7 @@ VERBS = {
     ),
     "audit": _LazyCommand("ops.log.audit:audit", "Check the logs for rule violations."),
     "backup": _LazyCommand("ops.backups.command:backup", "Make a verified backup of a running or stopped cluster."),
+    "change": _LazyCommand("ops.rooms.bookings.change:change", "Change a booking's seats, times, name or details."),
     "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
@@ -43,6 +44,7 @@ VERBS = {
     "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
     "explain": _LazyCommand("ops.rooms.bookings.explain:explain", "Explain the result of a request."),
     "faculty": _LazyCommand("ops.cluster.process_commands:faculty", "Run one faculty."),
+    "import": _LazyCommand("ops.rooms.imports.command:import_file", "Request rooms for every row of a file."),
     "init": _LazyCommand("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
     "join": _LazyCommand("ops.cluster.machines.join:join", "Set up this machine from its bundle."),
     "keys": _LazyCommand("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
@@ -61,7 +63,7 @@ VERBS = {
         "ops.rooms.listings.replay:replay", "Replay and verify the log; show allocations at any point."
     ),
     "report": _LazyCommand("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
-    "request": _LazyCommand("ops.rooms.bookings.request:request", "Request rooms for a program, or from a file."),
+    "request": _LazyCommand("ops.rooms.bookings.request:request", "Request rooms for a program."),
     "restore": _LazyCommand("ops.backups.restore:restore", "Create a new cluster from a backup."),
     "room": _LazyCommand(
         "ops.rooms.catalog.room_command_group:room", "List, move and close rooms; validate room files."
@@ -81,7 +83,7 @@ VERBS = {
 
 SECTIONS = {
     "Get started": ("tour", "demo", "up", "web"),
-    "Allocate rooms": ("today", "term", "request", "undo-import", "release", "dismiss", "room"),
+    "Allocate rooms": ("today", "term", "request", "change", "import", "undo-import", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "engine", "server", "witness", "faculty"),
     "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "upgrade"),

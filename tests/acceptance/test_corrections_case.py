@@ -100,7 +100,7 @@ def test_requests_for_different_hours_can_share_a_room(running: RunningCluster, 
     assert (undated_result.returncode, "has no dates" in undated_result.stderr) == (1, True)
     undo_result = aulario("room", "undo", "--reason", "canceled", "--dir", running.directory)
     assert "Física 02: A1 instead of A2, Mon 8:00–10:00" in undo_result.stdout
-    amend_result = aulario("request", "--change", answers[1]["transaction_id"], "--seats", 48, *options)
+    amend_result = aulario("change", answers[1]["transaction_id"], "--seats", 48, *options)
     assert "Medicina: enrollment changed from 30 to 48\nsection      Medicina: B2 instead of A2" in amend_result.stdout
     free_rooms = aulario("room", "list", "--free", "--when", "Mo 9-10", *options, "-o", "json").stdout.splitlines()
     assert [json.loads(row)["id"] for row in free_rooms] == ["A2", "B1", "B2"]
@@ -114,7 +114,7 @@ def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running
     for command in (
         ("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes"),
         ("term", "dates", term, "2026-08-31", "2026-12-18", "--pause", "2026-09-07 Labor Day"),
-        ("request", "--file", tmp_path / "sections.csv", "--faculty", 1, "--term", term, "--yes"),
+        ("import", tmp_path / "sections.csv", "--faculty", 1, "--term", term, "--yes"),
         ("room", "close", "A1", "--move", *day_options[:-1]),
     ):
         assert aulario(*command, *options).returncode == 0, command
@@ -188,7 +188,7 @@ def test_corrections_during_a_term_change_only_the_selected_meetings(running, te
     run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
     run("request", "Art", 1, 0, "--faculty", 1, "--term", term, "--when", "Mo 8-10", "--transaction-id", term)
     run("term", "dates", term, "2026-09-07", "2026-10-09")
-    change, release = ("request", "--change", term), ("release", term, "--faculty", 1, "--reason", "ill")
+    change, release = ("change", term), ("release", term, "--faculty", 1, "--reason", "ill")
 
     assert "Art: now meets October 12, 8:00–10:00, in M1" in run("term", "dates", term, "2026-09-07", "2026-10-16")
     assert "no longer meets October 5" in run("term", "dates", term, "--pause", "2026-10-05 Fair", "--dry-run")

@@ -116,7 +116,7 @@ def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningClust
     rows = [f"Course,{n}{needs},20,{when},{needs}" for n, when in enumerate(times) for needs in ("", "computers")]
     path.write_text("\n".join(["course,group,seats,schedule,needs", *rows]))
     primary = healed.active()
-    command = "request", "--file", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--yes"
+    command = "import", path, "--faculty", 2, "--term", term, "--dir", healed.directory, "--yes"
     with spawn(*command, "-o", "json", stderr=tmp_path / "stderr") as process:
         wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first sections")
         healed.kill(primary["pid"])

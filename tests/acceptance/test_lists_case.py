@@ -46,7 +46,7 @@ def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
     path = tmp_path / "deseos.csv"
     rows = [f"{number // 60 + 1};Programa {number % 7};1" for number in range(120)]
     path.write_text("\n".join(["Facultad;Programa;Aulas", *rows]))
-    command = ("request", "--file", path, "--term", term, "--yes", "-o", "json")
+    command = ("import", path, "--term", term, "--yes", "-o", "json")
 
     def count_allocations() -> int:
         process = aulario("allocations", "--dir", running.directory, "--term", term, "-o", "json")
@@ -81,7 +81,7 @@ def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
 def test_denied_row_is_retried_only_with_the_again_option(running: RunningCluster, term: str, tmp_path: Path) -> None:
     path = tmp_path / "deseos.csv"
     path.write_text("Facultad;Programa;Aulas\n1;Física;380\n2;Piano;1\n")
-    command = ("request", "--file", path, "--dir", running.directory, "--term", term, "--yes", "-o", "json")
+    command = ("import", path, "--dir", running.directory, "--term", term, "--yes", "-o", "json")
     accepted, denied = map(json.loads, aulario(*command).stdout.splitlines())
     assert (accepted["status"], denied["status"]) == ("ACCEPTED", "DENIED")
     release = ("release", accepted["transaction_id"], "--faculty", 1, "--reason", "moved", "--dir", running.directory)
@@ -97,7 +97,7 @@ def test_changed_section_row_changes_its_allocation(running: RunningCluster, ter
     rows = "Física;01;Lunes;8:00;{}\nFísica;01;Miércoles;8:00;10:00\nFísica;02;Lunes;{};10:00\n"
     header = "Asignatura;Grupo;Día;Desde;Hasta\n"
     path.write_text(header + rows.format("10:00", "1:00"))
-    command = ("request", "--file", path, "--faculty", 1, "--dir", running.directory, "--term", term, "--yes")
+    command = ("import", path, "--faculty", 1, "--dir", running.directory, "--term", term, "--yes")
 
     def allocations_by_group() -> dict[str, tuple[str, str]]:
         """Return the hours and classrooms of each group."""

@@ -47,7 +47,7 @@ INTENTS = {
         removed="12-10 15",
     ),
     "move one of a day's two meetings": Intent(
-        "request --change ID --on 2026-12-10 --during 'Th 12-13' --when 'Dec 11 8-9'",
+        "change ID --on 2026-12-10 --during 'Th 12-13' --when 'Dec 11 8-9'",
         "horario?fecha=2026-12-10&hora=12:00&vista=1&dia=2026-12-11&desde=08:00&hasta=09:00",
         {"on": "2026-12-10", "during": "Th 12-13"},
         {"dates": ["2026-12-11 08:00-09:00"]},
@@ -55,14 +55,14 @@ INTENTS = {
         added="12-11 08",
     ),
     "move a meeting without choosing which": Intent(
-        "request --change ID --on 2026-12-10 --when 'Dec 11 8-9'",
+        "change ID --on 2026-12-10 --when 'Dec 11 8-9'",
         None,
         {"on": "2026-12-10"},
         {"dates": ["2026-12-11 08:00-09:00"]},
         refusal="has 2 meetings on 2026-12-10",
     ),
     "move a meeting onto another": Intent(
-        "request --change ID --on 2026-12-08 --when 'Dec 10 12-14'",
+        "change ID --on 2026-12-08 --when 'Dec 10 12-14'",
         "horario?fecha=2026-12-08&hora=09:00&vista=1&dia=2026-12-10&desde=12:00&hasta=14:00",
         {"on": "2026-12-08"},
         {"dates": ["2026-12-10 12:00-14:00"]},
@@ -85,7 +85,7 @@ INTENTS = {
         fields={"until": "2026-12-14"},
     ),
     "restore a cancelled meeting": Intent(
-        "request --change ID --restore --on 2026-12-10 --during 'Th 15-16'",
+        "change ID --restore --on 2026-12-10 --during 'Th 15-16'",
         "restaurar?fecha=2026-12-10&hora=15:00",
         {"on": "2026-12-10", "during": "Th 15-16"},
         {"restore": True},
@@ -93,7 +93,7 @@ INTENTS = {
         added="12-10 15",
     ),
     "restore a moved meeting": Intent(
-        "request --change ID --restore --on 2026-12-10",
+        "change ID --restore --on 2026-12-10",
         "restaurar?fecha=2026-12-10&hora=12:00",
         {"on": "2026-12-10"},
         {"restore": True},
@@ -102,7 +102,7 @@ INTENTS = {
         added="12-10 12",
     ),
     "new hours spare this morning and keep a cancellation": Intent(
-        "request --change ID --when 'Tu 17-18, Th 12-13, Th 16-17'",
+        "change ID --when 'Tu 17-18, Th 12-13, Th 16-17'",
         {"#cuando": "Tu 17-18, Th 12-13, Th 16-17"},
         {},
         {"hours": ["TU 17:00-18:00", "TH 12:00-13:00", "TH 16:00-17:00"]},
@@ -111,7 +111,7 @@ INTENTS = {
         added="12-03 16, 12-08 17, 12-15 17, 12-17 16",
     ),
     "a larger enrollment": Intent(
-        "request --change ID --seats 35",
+        "change ID --seats 35",
         {"#inscritos": "35"},
         {},
         {"seats": 35},
@@ -121,7 +121,7 @@ INTENTS = {
         fields={"seats": 35},
     ),
     "a new feature": Intent(
-        "request --change ID --need pc",
+        "change ID --need pc",
         {"#necesita": "pc"},
         {},
         {"needs": ["pc"]},
@@ -130,21 +130,21 @@ INTENTS = {
         room="A-3",
     ),
     "a new name and title": Intent(
-        "request --change ID --name Light --detail title=Lenses",
+        "change ID --name Light --detail title=Lenses",
         {"#nombre": "Light", "#titulo": "Lenses"},
         {},
         {"name": "Light", "details": {"title": "Lenses"}},
         fields={"name": "Light", "details": {"title": "Lenses"}},
     ),
     "a title for one date": Intent(
-        "request --change ID --on 2026-12-08 --when 10-11 --detail title=Midterm",
+        "change ID --on 2026-12-08 --when 10-11 --detail title=Midterm",
         None,
         {"on": "2026-12-08"},
         {"dates": ["2026-12-08 10:00-11:00"], "details": {"title": "Midterm"}},
         refusal="details apply to all",
     ),
     "an enrollment for a date without a meeting": Intent(
-        "request --change ID --on 2026-12-09 --seats 35",
+        "change ID --on 2026-12-09 --seats 35",
         None,
         {"on": "2026-12-09"},
         {"seats": 35},

@@ -9,7 +9,7 @@ from pathlib import Path
 from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY
 
-ASK_FIRST = ("aulario term open", "aulario request --file")
+ASK_FIRST = ("aulario term open", "aulario import")
 
 
 def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
@@ -27,11 +27,11 @@ def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
                 allocations = reader.type(Example("aulario allocations --program Historia -o json --dir cluster", ""))
                 command = command.replace("TRANSACTION", re.findall(r'"transaction_id": "([^"]+)"', allocations)[0])
             answer = " --yes" if command.startswith(ASK_FIRST) else ""
-            expected = "test $? = 1" if "--file" in command else "test $? = 0"  # one section is denied
+            expected = "test $? = 1" if "aulario import" in command else "test $? = 0"  # one section is denied
             outputs[command] = reader.type(Example(f"{command}{answer}; {expected}", ""))
     finally:
         reader.stop()
-    preview = outputs["aulario request --file sections.csv --dir cluster"]
+    preview = outputs["aulario import sections.csv --dir cluster"]
     assert "5 of 6 sections get a room. No plan can assign more." in preview and "Wed 10:00–12:00 (A-101)" in preview
     assert re.search(r"A-101 +\d+ +Tue.* Anatomía 01", outputs["aulario explain Fisiología --dir cluster"])
     closure = next(output for command, output in outputs.items() if command.startswith("aulario room close"))

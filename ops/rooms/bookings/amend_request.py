@@ -1,4 +1,4 @@
-"""`aulario request --change`: amend the enrollment, meetings, features, name or details of a confirmed request."""
+"""Build and send the amendment that the options of `aulario change` describe."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 from uuid import uuid4
 
 import click
-from click.core import ParameterSource
 
 from ops.cluster.keys import parse_principal
 from ops.rooms.correction_submission import (
@@ -34,12 +33,6 @@ from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
-
-_OPTIONS: Final = frozenset((
-    "--change", "--seats", "--when", "--weeks", "--detail", "--from", "--until", "--on", "--whole-term", "--reason",
-    "--during", "--restore", "--need", "--no-needs", "--name",
-    "--dry-run", "--faculty", "--term", "--transaction-id", "--as", "--dir", "--config", "--output",
-))  # fmt: skip
 
 _CLOCK: Final = r"\s*\d\d?([:.h]\d\d)?\s*([ap]m)?\s*"
 _TIMES_ONLY: Final = re.compile(rf"{_CLOCK}(-|\N{{EN DASH}}|to){_CLOCK}", re.IGNORECASE)
@@ -93,12 +86,11 @@ def amend_request(
     is_dry_run: bool,
 ) -> None:
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
-    _reject_non_amend_options()
     actor = OPERATOR if principal is None else parse_principal(principal)
     sender = SubmissionOptions(actor, cluster, output, is_dry_run)
     if not values.retry_options() and (limits.first == limits.last or limits.during):
         raise click.UsageError(
-            "--change requires --seats, --when, --weeks, --detail, --need, --name, --restore, "
+            "nothing to change; give --seats, --when, --weeks, --detail, --need, --name, --restore, "
             "or a new --from or --until"
         )
     if values.restores and (len(values.retry_options()) > 1 or not limits.first or limits.first != limits.last):
@@ -119,9 +111,8 @@ def amend_request(
             transaction_id or str(uuid4()), lifecycle.term, str(actor), reason or values.default_reason
         )
         retry_command = pasteable_command(
-            "request",
-            (),
-            pasteable_option("--change", lifecycle.transaction_id),
+            "change",
+            [lifecycle.transaction_id],
             *values.retry_options(),
             *limits.retry_options(),
             "" if reason is None else pasteable_option("--reason", reason),
@@ -172,15 +163,6 @@ def _build_amendment_command(
         needs=values.needs,
         name=values.name,
     )
-
-
-def _reject_non_amend_options() -> None:
-    context = click.get_current_context()
-    for parameter in context.command.params:
-        is_given = context.get_parameter_source(parameter.name or "") is ParameterSource.COMMANDLINE
-        if is_given and _OPTIONS.isdisjoint(parameter.opts):
-            name = parameter.opts[0] if isinstance(parameter, click.Option) else parameter.human_readable_name
-            raise click.UsageError(f"--change cannot be combined with {name}")
 
 
 def _find_confirmed_request(

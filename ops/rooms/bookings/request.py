@@ -6,13 +6,11 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 import click
 
 from es.errors import LogError
-from es.name_validation import normalize_nfc
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
@@ -22,25 +20,21 @@ from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.sockets import Context, context
+from ops.rooms.bookings.request_aliases import RequestCommand
 from ops.rooms.bookings.request_prompts import resolve_mistake_warning
-from ops.rooms.options.request_options import DayOptions, FileOptions, RequestOptions, parse_detail_options
+from ops.rooms.options.request_options import DayOptions, RequestOptions
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times
 from ops.services.server_requests import request_rooms_as_operator
 from ops.services.submit import ask_faculty, ignored_requirements_warning
-from ops.terminal.confirmation import yes_option
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import (
     DATE,
-    FILE_THERE,
     NAME,
     ClusterOptions,
     cluster_options,
-    columns_option,
-    duration_option,
     pasteable_command,
     pasteable_option,
-    sheet_option,
     unreachable_cluster_advice,
 )
 from ops.terminal.output import JSON, TABLE, format_receipt, output_option, print_json, printable_text
@@ -55,7 +49,7 @@ from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements,
 EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 
 
-@click.command()
+@click.command(cls=RequestCommand)
 @click.argument("program", type=NAME, required=False)
 @click.argument("classrooms", type=click.IntRange(0, 1_000), required=False)
 @click.argument("labs", type=click.IntRange(0, 1_000), required=False)
@@ -68,13 +62,7 @@ EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 @click.option("--prefer", "wishes", type=NAME, multiple=True, metavar="LABEL", help="Prefer rooms with this label.")
 @click.option("--when", metavar="HOURS", help="Book only these times: 'Mo We 8:00-9:50' or 'Oct 14 10-12'.")
 @click.option("--weeks", metavar="WEEKS", help="With --when: book only these weeks of the term, such as 1-7,9.")
-@click.option(
-    "--from",
-    "first",
-    type=DATE,
-    metavar="DATE",
-    help="The first day (default: today). With --file: the term's first day, if it has none.",
-)
+@click.option("--from", "first", type=DATE, metavar="DATE", help="The first day (default: today).")
 @click.option("--until", "last", type=DATE, metavar="DATE", help="The last day (default: the term's).")
 @click.option("--on", type=DATE, metavar="DATE", help="Only this date.")
 @click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
@@ -90,66 +78,8 @@ EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 @click.option("--new", "is_new", is_flag=True, help="Skip the checks for a misspelled name or a duplicate request.")
 @click.option("--random", "is_random", is_flag=True, help="Request 7 to 10 classrooms and 2 to 4 labs, at random.")
 @click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier request, given its complete id.")
-@click.option(
-    "--change",
-    "change_id",
-    type=NAME,
-    metavar="TX",
-    help="Change the --seats, --when, --weeks, --need or --detail of this confirmed request.",
-)
-@click.option("--during", metavar="HOURS", help="With --change and --on: choose one of the day's meetings.")
-@click.option("--restore", "restores", is_flag=True, help="With --change and --on: restore a cancelled meeting.")
-@click.option("--name", metavar="NAME", help="With --change: the name to display; '' shows the program again.")
-@click.option("--no-needs", "drops_needs", is_flag=True, help="With --change: require no labels any more.")
-@click.option("--reason", type=NAME, help="With --change: the reason, which is recorded in the log.")
-@click.option("--dry-run", "is_dry_run", is_flag=True, help="With --change: show the result without changing anything.")
-@click.option("--as", "principal", metavar="PRINCIPAL", help="With --change: act as operator:NAME or faculty:ID.")
-@click.option("--file", type=FILE_THERE, metavar="FILE", help="Send one request per row of a CSV file or spreadsheet.")
-@columns_option
-@sheet_option
-@duration_option
-@click.option("--again", is_flag=True, help="With --file: resubmit rows that got no rooms before.")
-@click.option("--apart", is_flag=True, help="With --file: allow a different room for each row of a section.")
-@click.option("--cross-listed", is_flag=True, help="With --file: give sections that are taught together one room.")
-@click.option(
-    "--replace/--add",
-    "replaces",
-    default=None,
-    help="With --file: let rows win over changes made by hand, or add changed rows as new.",
-)
-@click.option("--release-missing", is_flag=True, help="With --file: release sections that have left the list.")
-@click.option(
-    "--list",
-    "list_name",
-    type=NAME,
-    metavar="NAME",
-    help="With --file: keep this list apart from others with the same sections.",
-)
-@click.option("--keep-rooms", is_flag=True, help="With --file: give sections the rooms that the file names.")
-@click.option("--in-order", is_flag=True, help="With --file: assign rooms row by row, without a plan.")
-@click.option("--ignore-order", is_flag=True, help="With --file: give earlier rows no priority, if more then fit.")
-@click.option("--move", is_flag=True, help="With --file: move existing allocations if more sections then fit.")
-@click.option("--add-faculties", is_flag=True, help="With --file: create the faculties that the cluster lacks.")
-@click.option(
-    "--add-faculty",
-    "confirmed_faculties",
-    type=NAME,
-    multiple=True,
-    metavar="NAME",
-    help="Like --add-faculties, and create NAME even if it looks like a typo.",
-)
-@yes_option
 @output_option(TABLE, JSON)
-def request(
-    cluster: ClusterOptions,
-    faculty_id: int | None,
-    term: str | None,
-    change_id: str | None,
-    principal: str | None,
-    file: Path | None,
-    output: str,
-    **values: Any,
-) -> None:
+def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, output: str, **values: Any) -> None:
     """Request CLASSROOMS classrooms and LABS labs for PROGRAM from its faculty.
 
     A LABEL is a piece of equipment, a building or any other attribute in the room list. --need and --prefer may be
@@ -167,20 +97,7 @@ def request(
     If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
     identical request, you are asked to confirm. Without a terminal, a note is printed instead.
 
-    With --change, the request keeps its room if that is still suitable, and otherwise gets another. If no larger room
-    is free, it stays over capacity. If no room is free at the new hours, nothing changes.
-
-    With --file, each row of the file is a request. The command previews the results and asks for confirmation. Sending
-    a file again never books a row twice. If the rows have hours, each section gets one room for all its hours. If such
-    a row has changed since it was sent, only its changed values are applied, which never costs the section its room.
-    Bookings and corrections made by hand stay, unless you pass --replace. Sections that have left the list are
-    reported. Dates in the file, such as those of exams, need a term with dates or --from.
-
-    The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
-    and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
-
-    --add-faculties adds the file's unknown faculties to the cluster. They have no process or key of their own, so
-    adding them and booking for them need an operator's key.
+    To book the rows of a file, use `aulario import`. To amend a booking, use `aulario change`.
 
     Exit status 0 if the rooms are granted and 1 if not; 3 if the faculty was not reached, the outcome is unknown or the
     result could not be printed; 130 after Ctrl-C. If the outcome is unknown, retry with the printed transaction id.
@@ -196,63 +113,16 @@ def request(
       aulario request --faculty 1 "Guest lecture" 1 0 --seats 80 --when "Oct 14 10-12"
       aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
       aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
-      aulario request --change 7f3b9c04 --seats 62
-      aulario request --change 7f3b9c04 --on 2026-10-14 --when "Oct 16 10-12"
-      aulario request --change 7f3b9c04 --on 2026-10-21 --restore
-      aulario request --file requests.xlsx --term 2026-1
     """
     options = RequestOptions(**{name: values[name] for name in RequestOptions._fields})
     days = DayOptions.from_options(values["first"], values["last"], values["on"], whole_term=values["whole_term"])
-    file_options = FileOptions(**{name: values[name] for name in FileOptions._fields})
-    if change_id is not None:
-        from ops.rooms.bookings.amend_request import NewValues, amend_request
-        from ops.rooms.options.correction_scope import ScopeOptions
-
-        needs = tuple(options.needs) if options.needs or values["drops_needs"] else None
-        name = values["name"] and normalize_nfc(values["name"])
-        new_values = NewValues(
-            options.seats,
-            options.when,
-            options.weeks,
-            parse_detail_options(options.details),
-            needs,
-            name,
-            values["restores"],
-        )
-        limits = ScopeOptions(days.first, days.last, is_whole_term=days.whole_term, during=values["during"])
-        amend_request(
-            change_id,
-            cluster,
-            principal,
-            output,
-            faculty_id=faculty_id,
-            term=term,
-            values=new_values,
-            limits=limits,
-            transaction_id=options.transaction_id,
-            reason=values["reason"],
-            is_dry_run=values["is_dry_run"],
-        )
-    elif principal is not None:
-        raise click.UsageError("--as requires --change")
-    elif values["reason"] is not None or values["is_dry_run"]:
-        raise click.UsageError("--reason and --dry-run require --change")
-    elif values["during"] or values["restores"] or values["name"] is not None or values["drops_needs"]:
-        raise click.UsageError("--during, --restore, --name and --no-needs require --change")
-    elif file is not None:
-        from ops.rooms.imports.request_file import import_request_file
-
-        options.reject_if_used_with_file(days)
-        import_request_file(file, cluster, term, faculty_id, file_options, output)
-    else:
-        file_options.reject_if_used_without_file()
-        if options.program is None:
-            raise click.UsageError("Missing argument 'PROGRAM'.")
-        if faculty_id is None:
-            raise click.UsageError("Missing option '--faculty'.")
-        cluster = cluster.with_cached_configuration()
-        program_request = options.build_request(cluster, term, days)
-        _submit_request(cluster, faculty_id, program_request, review=options.review, output=output)
+    if options.program is None:
+        raise click.UsageError("Missing argument 'PROGRAM'.")
+    if faculty_id is None:
+        raise click.UsageError("Missing option '--faculty'.")
+    cluster = cluster.with_cached_configuration()
+    program_request = options.build_request(cluster, term, days)
+    _submit_request(cluster, faculty_id, program_request, review=options.review, output=output)
 
 
 def _submit_request(

@@ -1,4 +1,4 @@
-"""Print the preview of `aulario request --file` as a difference, and its progress and results."""
+"""Print the preview of `aulario import` as a difference, and its progress and results."""
 
 from __future__ import annotations
 

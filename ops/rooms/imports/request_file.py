@@ -1,4 +1,4 @@
-"""`aulario request --file`: preview an import file and submit each row as a separate request."""
+"""Preview an import file and submit each row as a separate request."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_longest_log
+from ops.rooms.imports.command import FileOptions
 from ops.rooms.imports.import_output import (
     LANGUAGE,
     ProgressLine,
@@ -35,7 +36,6 @@ from ops.rooms.imports.import_output import (
 )
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_column_mapping, print_diagnostics, read_import_file
-from ops.rooms.options.request_options import FileOptions
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.services.imports.bulk_submit import (
     BulkSubmission,

@@ -48,7 +48,7 @@ def allocations(
     With --all and --room, show the room's history: one row for each period in which a program had it. "confirmed" and
     its event are then the start of that period, which may be a move.
 
-    With --into, print a copy of a file that was imported with `request --file`, with the columns "Aulario room" and
+    With --into, print a copy of a file that was imported with `aulario import`, with the columns "Aulario room" and
     "Aulario note" added. --term defaults to the current term, and --faculty is that of rows that name none.
 
     The table shows consecutive rooms as a range. In a terminal it has one row per allocation, with an abbreviated

@@ -89,7 +89,7 @@ def today(
                 list(_pending_decision_rows(overview, faculty_id, translate)), None if show_all else SHOWN, translate
             )
             if not overview.has_requests and not overview.is_closed:
-                click.echo("The term has no requests yet. Import them with: aulario request --file FILE")
+                click.echo("The term has no requests yet. Import them with: aulario import FILE")
 
 
 def _print_heading(overview: Overview, output: str, translate: Translations) -> None:

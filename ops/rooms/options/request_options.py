@@ -1,4 +1,4 @@
-"""The options of `aulario request` for a single request and for an import file."""
+"""The options of `aulario request` that describe a request."""
 
 from __future__ import annotations
 
@@ -82,12 +82,6 @@ class RequestOptions(NamedTuple):
         has_times = self.when is not None or self.weeks is not None
         return has_times or bool(self.seats or self.needs or self.wishes or self.group or self.details)
 
-    def reject_if_used_with_file(self, days: DayOptions) -> None:
-        """Raise UsageError if any of these options was combined with --file."""
-        has_identity = self.program is not None or self.transaction_id is not None
-        if has_identity or self.is_random or self.partial or self.has_requirements or days.last:
-            raise click.UsageError("--file cannot be combined with PROGRAM or the options of a single request")
-
     def build_request(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> ProgramRequest:
         """Return the request that the options describe. Raise UsageError if they are invalid."""
         assert self.program is not None, "the command requires PROGRAM"
@@ -170,43 +164,3 @@ def _read_term_calendar(cluster: ClusterOptions, term: str | None) -> TermCalend
     from ops.rooms.options.term_dates import read_calendar  # reading a log is slow to import
 
     return read_calendar(cluster, term)
-
-
-class FileOptions(NamedTuple):
-    """The options of --file. `replaces` is as in `ImportOptions`."""
-
-    columns: str | None
-    sheets: tuple[str, ...]
-    duration: int | None
-    again: bool
-    apart: bool
-    cross_listed: bool
-    first: datetime | None
-    whole_term: bool
-    replaces: bool | None
-    release_missing: bool
-    list_name: str | None
-    keep_rooms: bool
-    in_order: bool
-    ignore_order: bool
-    move: bool
-    add_faculties: bool
-    confirmed_faculties: tuple[str, ...]
-    yes: bool
-
-    def reject_if_used_without_file(self) -> None:
-        """Raise UsageError if any of these options was given without --file."""
-        if self.cross_listed:
-            raise click.UsageError("--cross-listed requires --file")
-        if self.duration is not None:
-            raise click.UsageError("--duration requires --file")
-        has_values = self.columns is not None or self.replaces is not None
-        if has_values or self.sheets or self.again or self.apart or self.yes:
-            options = "--columns, --sheet, --all-sheets, --again, --apart, --replace, --add and --yes"
-            raise click.UsageError(f"{options} require --file")
-        if self.release_missing or self.list_name or self.keep_rooms:
-            raise click.UsageError("--release-missing, --list and --keep-rooms require --file")
-        if self.in_order or self.ignore_order or self.move:
-            raise click.UsageError("--in-order, --ignore-order and --move require --file")
-        if self.add_faculties or self.confirmed_faculties:
-            raise click.UsageError("--add-faculties and --add-faculty require --file")

@@ -1,4 +1,4 @@
-"""Plan and send one section list, like `request --file --again --yes`."""
+"""Plan and send one section list, like `import --again --yes`."""
 
 from __future__ import annotations
 

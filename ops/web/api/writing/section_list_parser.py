@@ -111,7 +111,7 @@ def cell_text(value: object) -> str:
 def parse_section_list(
     rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails
 ) -> ParsedList:
-    """Read the rows like `request --file --columns … --cross-listed`. A faulty row costs only its own section."""
+    """Read the rows like `import --columns … --cross-listed`. A faulty row costs only its own section."""
     problems: dict[int, Sequence[Diagnostic]] = {}
     field_errors: dict[int, Sequence[Diagnostic]] = {}
     try:
