@@ -20,6 +20,7 @@ from nodes.chat.peer_connections import PeerConnections
 from nodes.chat.request_validation import IncomingRequest, RequestValidator
 from nodes.config.cluster import ClusterConfig, ServiceConfig
 from nodes.keys.principals import Principal
+from nodes.process.disk_space import disk_status
 from nodes.process.loop import Loop
 from nodes.replication.application_failures import FRONTEND, FailureReporter
 from nodes.replication.metrics import ignored_messages_metric
@@ -129,6 +130,7 @@ class ServiceRunner(Collector):
             **identity,
             "key": self._authenticator.key_fingerprint,
             "endpoint": part_config.endpoint,
+            "disk": disk_status(part_config.data) if part_config.data else None,
             **self._service.gauge_values(),
         }
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from hashlib import sha256
 from itertools import islice
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from nodes.keys.file_permissions import KeysUntrusted, check_directory_trusted, trusted_owners
 from nodes.keys.principals import Principal
@@ -19,6 +19,9 @@ from nodes.keys.public_keys import (
     load_allowed_key,
     public_key_file_name,
 )
+
+PROCESS_KINDS: Final = ("server", "witness", "faculty", "web")
+"""The kinds of principal that run on only one machine."""
 
 
 class _FileVersion(NamedTuple):
@@ -114,6 +117,14 @@ class AllowList:
     def all(self) -> tuple[PublicKeys, ...]:
         """Return all allowed keys, sorted by principal and fingerprint."""
         return tuple(sorted(self._keys_by_curve.values(), key=lambda key: (key.principal, key.fingerprint)))
+
+    def process_keys(self) -> dict[str, dict[str, str]]:
+        """Return the creation times of the keys of the cluster's processes, by principal and fingerprint."""
+        times: dict[str, dict[str, str]] = {}
+        for principal, keys in self._keys_by_principal.items():
+            if principal.kind in PROCESS_KINDS:
+                times[str(principal)] = {fingerprint: key.created for fingerprint, key in keys.items()}
+        return times
 
     def is_allowed(self, principal: Principal, fingerprint: str) -> bool:
         """Return whether the principal has an allowed key with this fingerprint."""

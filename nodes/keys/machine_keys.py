@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Final
 
-from nodes.keys.allow_list import AllowList
+from nodes.keys.allow_list import PROCESS_KINDS, AllowList
 from nodes.keys.key_file import parse_fields, store
 from nodes.keys.key_management import allow_key, next_creation_time, revoke_keys
 from nodes.keys.principals import Principal
@@ -18,8 +18,6 @@ from nodes.keys.public_keys import PublicKeys, new_keys
 from nodes.keys.secret_keys import save_secret
 
 MACHINES: Final = "machines"
-PROCESS_KINDS: Final = ("server", "witness", "faculty", "web")
-"""A process runs on only one machine, so its older keys are revoked even if they were never recorded."""
 
 
 def create_machine_keys(directory: Path, owners: Iterable[Principal], allow_list: AllowList) -> list[PublicKeys]:
@@ -50,6 +48,7 @@ def replace_machine_keys(
     obsolete = recorded_fingerprints(directory, machine) | set(also_revoke)
     for key in public_keys:
         other_fingerprints = allow_key(directory, key)
+        # A process runs on only one machine, so its older keys are revoked even if they were never recorded.
         if key.principal.kind in PROCESS_KINDS:
             obsolete.update(other_fingerprints)
     obsolete -= {key.fingerprint for key in public_keys}

@@ -8,6 +8,7 @@ from typing import Any
 from es.replication.replica import Replica
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.config.digests import server_digests
+from nodes.process.disk_space import disk_status
 from nodes.process.loop import read_clock
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.digests.manager import DigestManager
@@ -71,6 +72,8 @@ class ServerStatus:
             "recent_epochs": self.recent_epochs.status,
             "configuration_digests": server_digests(self._config),
             "key_digests": self._authenticator.key_digests,
+            "allowed_keys": self._authenticator.allowed_process_keys,
+            "disk": disk_status(server.data),
             **({} if self._peer_links is None else self._peer_links.status(read_clock())),
             **self._frontend.status(),
         }

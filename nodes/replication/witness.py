@@ -22,6 +22,7 @@ from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.digests import process_digests
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
+from nodes.process.disk_space import disk_status
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
@@ -173,6 +174,8 @@ class WitnessProcess(Collector):
             "bootstrap": waiting,
             "configuration_digests": process_digests(self._config),
             "key_digests": self._authenticator.key_digests,
+            "allowed_keys": self._authenticator.allowed_process_keys,
+            "disk": disk_status(self._config.witness.data),
         }
 
     def collect(self) -> Iterator[Metric]:

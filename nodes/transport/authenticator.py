@@ -97,6 +97,11 @@ class Authenticator:
         digests = self.security.allow_list.digests
         return {kind: digests.get(kind, "") for kind in sorted(kinds)}
 
+    @property
+    def allowed_process_keys(self) -> dict[str, dict[str, str]] | None:
+        """See `AllowList.process_keys`. None if security is disabled."""
+        return self.security.allow_list.process_keys() if isinstance(self.security, CurveSecurity) else None
+
     def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
         return self._limits_by_listener.get(listener_name) or default_limits(listener_name)

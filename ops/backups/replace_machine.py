@@ -14,17 +14,16 @@ import click
 import msgspec
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.allow_list import AllowList
+from nodes.keys.allow_list import PROCESS_KINDS, AllowList
 from nodes.keys.key_management import LOCAL
-from nodes.keys.machine_keys import PROCESS_KINDS, create_machine_keys, recorded_fingerprints, replace_machine_keys
+from nodes.keys.machine_keys import create_machine_keys, recorded_fingerprints, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys, add_to_allow_list
 from nodes.keys.secret_keys import stored_secrets
 from ops.cluster.grants.commands import open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.store import COMPROMISED
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
-from ops.cluster.status_machines import connected_processes
-from ops.cluster.status_polling import fetch_cluster_status, process_label
+from ops.cluster.status_polling import connected_processes, fetch_cluster_status, process_label
 from ops.config.application_lookup import principal_kinds
 from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host

@@ -18,11 +18,11 @@ from ops.cluster.digest_status import compare_state_digests, format_digest_lines
 from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
 from ops.cluster.status_machines import (
     abbreviate_list,
-    connected_processes,
     connection_warnings,
     settings_mismatch_warnings,
 )
 from ops.cluster.status_polling import (
+    connected_processes,
     fetch_cluster_status,
     find_address_conflicts,
     process_entries,

@@ -8,7 +8,7 @@ from typing import Any
 from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
-from ops.cluster.status_polling import Plain, process_entries, process_label, should_be_running
+from ops.cluster.status_polling import Plain, connected_processes, process_entries, process_label, should_be_running
 from ops.config.machines import Machine, list_machines
 
 
@@ -103,11 +103,6 @@ def connection_warnings(config: ClusterConfig, cluster_status: Mapping[str, Any]
         stopped_machines.append(machine)
     if any(process.get("epoch") for process in processes):  # otherwise they have not joined yet
         yield from _replacement_advice(stopped_machines, cluster_status, cluster_option)
-
-
-def connected_processes(cluster_status: Mapping[str, Any]) -> set[str]:
-    """Return the names of the processes to which a server has a working connection."""
-    return {name for server in cluster_status["servers"] for name in server["connected"] or ()}
 
 
 def _replacement_advice(

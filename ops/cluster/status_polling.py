@@ -146,6 +146,11 @@ def process_entries(cluster_status: Mapping[str, Any]) -> list[Plain]:
     return [*cluster_status["servers"], *witness, *cluster_status["faculties"], *others]
 
 
+def connected_processes(cluster_status: Mapping[str, Any]) -> set[str]:
+    """Return the names of the processes to which a server has a working connection."""
+    return {name for server in cluster_status["servers"] for name in server["connected"] or ()}
+
+
 def should_be_running(process: Mapping[str, Any]) -> bool:
     """Return whether a process should be running. A standby service or an optional web interface need not."""
     return not process.get("standby") and process.get("expected", True)
@@ -175,7 +180,7 @@ def describe_process(answer: Plain) -> str:
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
-_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests")
+_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk")
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
     "clock_skew_s", "unreachable", "connected",

@@ -22,6 +22,7 @@ _FIELDS: Final = (
     "seq",
     "configuration_digests",
     "key_digests",
+    "disk",
 )
 
 

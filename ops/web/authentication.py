@@ -16,7 +16,9 @@ configuration, provided that those are allowed.
 
 from __future__ import annotations
 
+import errno
 import json
+import logging
 import os
 import secrets
 import time
@@ -28,6 +30,7 @@ from typing import Any, Final, NamedTuple
 
 from itsdangerous import BadData, URLSafeTimedSerializer
 
+from es.durable_files import DISK_REFUSES
 from es.name_validation import normalize_nfc
 from nodes.chat.principals import KINDS as MESSENGER_KINDS
 from nodes.chat.principals import PERSONS
@@ -247,18 +250,20 @@ class UserSessions:
         return all(grants.is_key_allowed(*key) and not grants.is_key_revoked(*key) for key in keys.items())
 
     def record_in_audit_trail(self, person: SignedInUser, act: str, **details: Any) -> None:
-        """Append an action to the audit trail. Raises OSError."""
+        """Append an action to the audit trail. Raises OSError, unless the cluster's log records who acted."""
         entry = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
             "who": person.audit_name,
         }
         line = json.dumps(entry | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
         path = web_directory(self._directory) / "acts.jsonl"
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
-            os.write(descriptor, f"{line}\n".encode())
-        finally:
-            os.close(descriptor)
+            _append_line(path, line)
+        except OSError as error:
+            # A full disk on this machine must not stop bookings. Before the activation, this is the only record.
+            if error.errno not in DISK_REFUSES or not self.grants.log.is_active:
+                raise
+            logging.getLogger(__name__).warning("could not append to %s: %s: %s", path, error.strerror, line)
 
     def key_fingerprints_for(
         self, identities: Sequence[Principal], creator: SignedInUser | None
@@ -345,3 +350,16 @@ def _load_or_create_signing_key(path: Path) -> str:
     if not path.exists():
         store(path, {_KEY: secrets.token_hex(32)}, directory_mode=0o700, mode=0o600)
     return parse_fields(path, read(path)[1])[_KEY]
+
+
+def _append_line(path: Path, line: str) -> None:
+    """Append a whole line to a private file, or nothing. Raises OSError."""
+    data = f"{line}\n".encode()
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+    try:
+        written = os.write(descriptor, data)
+        if written < len(data):
+            os.ftruncate(descriptor, os.fstat(descriptor).st_size - written)
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(path))
+    finally:
+        os.close(descriptor)

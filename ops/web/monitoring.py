@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial
+from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -16,6 +17,7 @@ from prometheus_client.registry import Collector
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.digests import web_digests
 from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.process.disk_space import disk_status
 from nodes.process.errors import BindFailed
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.loop import read_clock
@@ -28,13 +30,13 @@ PATTERN: Final = "web"
 
 @contextmanager
 def serve_monitoring_endpoints(
-    config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower
+    config: ClusterConfig, directory: Path, interface: WebInterfaceConfig, follower: LogFollower
 ) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
-            status=partial(_build_status, config, interface, follower),
+            status=partial(_build_status, config, directory, interface, follower),
             registry=build_registry(_WebMetrics(config, follower)),
             ready=lambda: follower.why_not_ready() is None,
         )
@@ -49,7 +51,9 @@ def serve_monitoring_endpoints(
             yield
 
 
-def _build_status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> dict[str, Any]:
+def _build_status(
+    config: ClusterConfig, directory: Path, interface: WebInterfaceConfig, follower: LogFollower
+) -> dict[str, Any]:
     client, reason = follower.primary.client, follower.why_not_ready()
     status = {
         "kind": "web",
@@ -61,6 +65,7 @@ def _build_status(config: ClusterConfig, interface: WebInterfaceConfig, follower
         "ready": reason is None,
         "waits_for": reason,
         "seq": follower.history.seq,
+        "disk": disk_status(directory),
     }
     if client is None:
         return status | {"key": None, "follows": None, "reaches": [], "recent_latencies_us": []}

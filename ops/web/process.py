@@ -28,6 +28,7 @@ from ops.web.readiness import ReadinessMiddleware
 from ops.web.rooms.app import build_app
 from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build_asgi_app
+from ops.web.temporary_failures import TemporaryFailureMiddleware
 from ops.web.views.room_map import RoomMapBuilder
 
 GRACE_S = 3
@@ -115,6 +116,7 @@ def serve(
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower, lambda: has_peers and config.logged.is_active)
+    app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
     if interface.socket is not None:
         app = with_proxy_scheme(app)
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
@@ -132,5 +134,6 @@ def serve(
         timeout_graceful_shutdown=GRACE_S,
         timeout_keep_alive=KEEP_ALIVE_S,
     )
-    with serve_monitoring_endpoints(config, interface, follower), suppress(KeyboardInterrupt):
-        _WebServer(settings, hub).run(listeners)
+    server = _WebServer(settings, hub)
+    with serve_monitoring_endpoints(config, directory, interface, follower), suppress(KeyboardInterrupt):
+        server.run(listeners)

@@ -47,7 +47,12 @@ class ReadinessMiddleware:
         elif scope["type"] != "lifespan" and self._should_refuse():
             needs_grant = self._needs_grant(scope)
             if needs_grant and not await self._can_answer(scope):
-                respond = _not_ready_response(scope) if scope["type"] == "http" else WebSocketClose()
+                reason = "this web interface is not level with a primary"
+                respond = (
+                    unavailable_response(scope, reason, "follower.behind")
+                    if scope["type"] == "http"
+                    else WebSocketClose()
+                )
             elif _is_page_request(scope) and (needs_grant or scope["method"] == "POST"):  # signing in is a write too
                 send = self._with_position_cookie(Request(scope), send)
         await respond(scope, receive, send)
@@ -105,8 +110,9 @@ def _seen_seq(request: Request) -> int:
         return 0
 
 
-def _not_ready_response(scope: Scope) -> Response:
+def unavailable_response(scope: Scope, api_reason: str, page_text_key: str) -> Response:
+    """Return a 503 that asks for the same request again."""
     if is_api_call(scope):
-        return unavailable_error("this web interface is not level with a primary").to_response()
+        return unavailable_error(api_reason).to_response()
     translate = get_translations(sessions.preferred_language(HTTPConnection(scope)))
-    return PlainTextResponse(translate("follower.behind"), 503, {"Retry-After": str(RETRY_AFTER_S)})
+    return PlainTextResponse(translate(page_text_key), 503, {"Retry-After": str(RETRY_AFTER_S)})

@@ -17,6 +17,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.config.digests import process_digests
 from nodes.keys import principals
+from nodes.process.disk_space import disk_status
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain, read_clock
 from nodes.replication.application_failures import FRONTEND, FailureReporter
@@ -185,6 +186,7 @@ class FacultyShell:
             "key": self._authenticator.key_fingerprint,
             "configuration_digests": process_digests(self._config),
             "key_digests": self._authenticator.key_digests,
+            "disk": disk_status(self._faculty_config.data),
             "pattern": self._messaging_pattern,
             "one_round_trip": self._faculty_config.uses_one_round_trip,
             "endpoint": self._faculty_config.endpoint,

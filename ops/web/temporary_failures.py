@@ -1,0 +1,54 @@
+"""Answer 503 instead of 500 if a request fails because the interface is stopping or its disk refuses a write.
+
+Neither is the request's fault. After a 503, a client sends the request again, and a proxy tries another machine.
+"""
+
+from __future__ import annotations
+
+import logging
+from asyncio import CancelledError
+from collections.abc import Callable
+
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from es.durable_files import DISK_REFUSES
+from ops.web.readiness import unavailable_response
+
+
+class TemporaryFailureMiddleware:
+    def __init__(self, app: ASGIApp, is_stopping: Callable[[], bool]) -> None:
+        self._app = app
+        self._is_stopping = is_stopping
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] != "http":
+            await self._app(scope, receive, send)
+            return
+        has_started = False
+        # The pages and the API send their 500 before they raise its cause, so the response is held back until then.
+        held_messages: list[Message] = []
+
+        async def send_unless_server_error(message: Message) -> None:
+            nonlocal has_started
+            if held_messages or message.get("status") == 500:
+                held_messages.append(message)
+            else:
+                has_started = True
+                await send(message)
+
+        try:
+            await self._app(scope, receive, send_unless_server_error)
+        except (Exception, CancelledError) as error:  # uvicorn cancels the requests that outlast its grace period
+            is_disk_error = isinstance(error, OSError) and error.errno in DISK_REFUSES
+            if has_started or not (is_disk_error or self._is_stopping()):
+                raise
+            held_messages.clear()
+            if is_disk_error:
+                logging.getLogger(__name__).warning("could not write to the disk: %s", error)
+                response = unavailable_response(scope, "this web interface could not write to its disk", "refusal.503")
+            else:
+                response = unavailable_response(scope, "this web interface is stopping", "refusal.503")
+            await response(scope, receive, send)
+        finally:
+            for message in held_messages:
+                await send(message)
