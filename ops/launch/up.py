@@ -46,7 +46,8 @@ from ops.terminal.options import FILE_THERE, directory_option, parent_option, pa
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
 from ops.terminal.time_zone import set_display_zone
 from ops.web.command import create_sign_in_link, exposed_web_warning, is_stdout_systemd_journal
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
 if TYPE_CHECKING:
     from ops.chat.lock_standby import LockServiceStandby
@@ -297,9 +298,9 @@ def _adopt_logged_settings(config: ClusterConfig, directory: Path, *, may_activa
     for faculty in config.faculties:
         if (name := settings.faculties.get(faculty.id, faculty.name)) != faculty.name:
             warn(printable_text(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
-    if may_activate and not settings.is_active:
+    if may_activate and settings.format_level < NEWEST_LEVEL:
         try:
-            send_directory_change(config, DirectoryActivated(), OPERATOR, "activate the cluster")
+            send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), OPERATOR, "activate the cluster")
         except (CommandExit, KeysError) as error:
             warn(f"{error}; run `aulario upgrade finish`")
 

@@ -28,7 +28,8 @@ from ops.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, cluster_options
 from ops.terminal.wrapping import echo
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, NEWEST_LEVEL
 
 CONNECT_WITHIN_S: Final = 5.0
 POLL_S: Final = 0.05
@@ -51,8 +52,8 @@ def upgrade() -> None:
 def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions) -> None:
     """Activate the cluster once every process runs this version. Requires an operator's key.
 
-    From then on the log records sign-in links, tokens, feeds, added faculties, the current term and who acted, and
-    older releases cannot read it. `aulario up` does this by itself for a cluster on one machine.
+    This raises the log's format level, which enables the features of this version. Afterwards older releases cannot
+    read the log. `aulario up` does this by itself for a cluster on one machine.
 
     Run it on a server's machine. It creates the key of that machine's web interface, and stops if the other servers do
     not allow that key yet. It is safe to repeat, and on another server's machine it then only creates the key.
@@ -69,17 +70,18 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     if not no_version_check:
         _require_current_versions(config)
     settings = fetch_logged_settings(config)
-    was_active = settings is not None and settings.is_active
+    level = 0 if settings is None else settings.format_level
+    was_active = level >= NEWEST_LEVEL
     if config.security == CURVE:
         local_names = [server.name for server in config.servers if server.data.exists() and has_local_address(server)]
         problems = list(_set_up_web_keys(config, local_names))
-        if not was_active:
+        if level < DIRECTORY_LEVEL:  # from this level on, web interfaces send under their own keys
             problems += _check_remote_web_keys(config, local_names)
         if problems:
             outcome = "this machine's web interface is not ready" if was_active else "the cluster was not activated"
             raise CommandExit(f"{outcome}: {'; '.join(problems)}", REFUSED)
     if not was_active:
-        send_directory_change(config, DirectoryActivated(), principal, "activate the cluster")
+        send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), principal, "activate the cluster")
     click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
     for owner in (
         principals_without_allowed_key(config.keys, web_principals(config)) if config.security == CURVE else ()

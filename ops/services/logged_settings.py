@@ -1,4 +1,4 @@
-"""Read the settings that the log records: the activation, the current term and the added faculties."""
+"""Read the settings that the log records: the format level, the current term and the added faculties."""
 
 from __future__ import annotations
 
@@ -19,7 +19,9 @@ if TYPE_CHECKING:
 
 def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
     directory = history.directory
-    return LoggedSettings(directory.is_active, directory.current_term, dict(directory.faculties))
+    return LoggedSettings(
+        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level
+    )
 
 
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
@@ -31,7 +33,9 @@ def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
         if status is None or status.get("cluster_id") != config.cluster_id:
             continue
         faculties = {int(faculty_id): name for faculty_id, name in status.get("added_faculties", {}).items()}
-        settings = LoggedSettings(status.get("activated", False), status.get("current_term"), faculties)
+        is_active = status.get("activated", False)
+        level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation
+        settings = LoggedSettings(is_active, status.get("current_term"), faculties, level)
         if status.get("active"):
             break
     return settings

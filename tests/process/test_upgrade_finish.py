@@ -1,7 +1,9 @@
 """`aulario upgrade finish` on a new cluster. tests/links/test_upgrade.py runs it on a released one."""
 
+from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_path
 from ops.lab.scratch_directory import find_free_base_port
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from tests.process.running_cluster import aulario
 
 CLUSTER = ("--faculties", 1, "--profile", "slow")
@@ -10,6 +12,7 @@ CLUSTER = ("--faculties", 1, "--profile", "slow")
 def test_a_new_cluster_is_already_activated(running):
     result = aulario("upgrade", "finish", "--dir", running.directory)
     assert (result.returncode, result.stdout) == (0, "The cluster was already activated.\n")
+    assert max(fetch_status(server.http)["format_level"] for server in running.config.servers) == NEWEST_LEVEL
 
 
 def test_an_option_is_needed_if_a_servers_version_cannot_be_checked(running):

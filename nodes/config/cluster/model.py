@@ -216,12 +216,13 @@ class ServiceConfig:
 class LoggedSettings(NamedTuple):
     """The settings that the replicated log records, which take precedence over the file.
 
-    `is_active` is false until an upgraded cluster has been activated. `faculties` has the added faculties' names by id.
+    `is_active` is true from the first `format_level` on. `faculties` has the added faculties' names by id.
     """
 
     is_active: bool = False
     term: str | None = None
     faculties: Mapping[int, str] = {}
+    format_level: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,7 @@ from ops.lab.sim.rooms_load import FACULTIES, THINK_US, RoomsLoad, SimulatedClie
 from projections.rooms.commands import ACCEPTED, BUSY, Reserve, Result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.events import faculty_actor
@@ -106,6 +107,8 @@ class DirectoryLoad(RoomsLoad):
                 answer = yield request
                 if answer.code != INVALID_GRANT:
                     raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
+            # Only now, so that the first round runs at the level of the previous release.
+            yield build_change_command(events.FormatLevelRaised(NEWEST_LEVEL))
 
 
 def _hash_secret(secret: str) -> str:

@@ -9,10 +9,18 @@ from typing import Final
 from es.codec import LogEntry
 from projections.rooms import events
 from projections.rooms.directory import events as directory
+from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
+
+_LEVELS: Final = {
+    **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
+    ("Corrected", 4): 1,
+    ("Reinstated", 1): 1,
+}
+"""The format level of each event type and version that needs one."""
 
 
 @dataclass(slots=True)
@@ -33,7 +41,7 @@ class CheckedDirectory:
 
     def __init__(self, report: Callable[[str, str], None]) -> None:
         self._report_violation = report
-        self._is_active = False
+        self._format_level = 0
         self._grants: dict[str, _CheckedGrant] = {}
         self._revoked_ids: set[str] = set()
         self._revoked_keys: set[tuple[str, str]] = set()
@@ -48,10 +56,8 @@ class CheckedDirectory:
         """Check an event of the rooms application. `entry` has its version and body as they were logged."""
         attribution = events.attribution_of(entry)
         is_directory_event = entry.type in directory.DIRECTORY_TYPES
-        if not self._is_active and entry.type != "DirectoryActivated":
-            is_new_correction = entry.type == "Corrected" and entry.version > 3
-            if is_directory_event or attribution or is_new_correction or entry.type == "Reinstated":
-                self._report_violation("activation", f"{entry.type} version {entry.version} precedes the activation")
+        if self._format_level < (level := _required_level(entry)):
+            self._report_violation("activation", f"{entry.type} version {entry.version} precedes format level {level}")
         if attribution is not None:
             self._check_attribution(entry, record, attribution, now_us)
         if is_directory_event:
@@ -93,9 +99,9 @@ class CheckedDirectory:
     def _apply(self, record: events.Record, now_us: int) -> None:
         match record:
             case directory.DirectoryActivated():
-                if self._is_active:
-                    self._report_violation("activation", "the directory is activated twice")
-                self._is_active = True
+                self._raise_level(1)
+            case directory.FormatLevelRaised():
+                self._raise_level(record.level)
             case directory.GrantCreated():
                 self._create_grant(Grant(*record.grant), now_us)
             case directory.LinkRedeemed():
@@ -124,6 +130,12 @@ class CheckedDirectory:
                 if alias in self._program_alias_ids or (record.faculty_id, record.program_id) not in self._program_ids:
                     self._report_violation("program", f"the alias {record.alias} is repeated or refers to no program")
                 self._program_alias_ids.add(alias)
+
+    def _raise_level(self, level: int) -> None:
+        require_known_level(level)
+        if level <= self._format_level:
+            self._report_violation("activation", f"format level {level} follows level {self._format_level}")
+        self._format_level = max(level, self._format_level)
 
     def _create_grant(self, grant: Grant, now_us: int) -> None:
         earlier = self._grants.get(grant.id)
@@ -159,12 +171,19 @@ class CheckedDirectory:
         program, name = (record.faculty_id, record.program_id), (record.faculty_id, record.program)
         if program in self._program_ids:
             return  # the program only uses another name from now on
-        if self._is_active and (name in self._program_names or program in self._program_alias_ids):
+        if self._format_level and (name in self._program_names or program in self._program_alias_ids):
             self._report_violation(
                 "program", f"{record.program} of faculty {record.faculty_id} gets a second id, or an alias's"
             )
         self._program_ids.add(program)
         self._program_names.add(name)
+
+
+def _required_level(entry: LogEntry) -> int:
+    """Return the lowest format level that allows an event."""
+    if entry.version > events.ATTRIBUTED:
+        return 1
+    return _LEVELS.get((entry.type, entry.version), 0)
 
 
 def _may_change_directory(actor: str, record: events.Record) -> bool:

@@ -13,6 +13,7 @@ from projections.rooms.decisions.field_validation import term_reason, truncate_r
 from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED, ChangeDirectory
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.limits import Quotas
@@ -29,7 +30,8 @@ class _InvalidChange(Exception):
 def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
-    if not state.directory.is_active and not isinstance(command.change, events.DirectoryActivated):
+    is_activation = isinstance(command.change, events.DirectoryActivated | events.FormatLevelRaised)
+    if not state.directory.is_active and not is_activation:
         return ReadResult(not_activated_result(transaction_id))
     try:
         record = _build_change_event(state, quotas, command.change, now_us)
@@ -52,6 +54,11 @@ def _build_change_event(
     match change:
         case events.DirectoryActivated():
             return None if directory.is_active else change
+        case events.FormatLevelRaised():
+            if change.level > NEWEST_LEVEL:
+                reason = f"the primary supports format levels up to {NEWEST_LEVEL}; upgrade the servers first"
+                raise _InvalidChange(commands.BAD_FIELD, reason)
+            return change if change.level > directory.format_level else None
         case events.GrantCreated():
             return _create_grant(directory, change.grant, now_us)
         case events.LinkRedeemed():

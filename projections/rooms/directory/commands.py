@@ -8,7 +8,7 @@ from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 
 NOT_ACTIVATED: Final = "NOT_ACTIVATED"
-"""The command needs the directory, and `aulario upgrade finish` has not activated it yet."""
+"""The command needs a higher format level, which `aulario upgrade finish` activates."""
 
 NOT_ACTIVATED_REASON: Final = "the upgrade of this cluster is not finished; run `aulario upgrade finish`"
 

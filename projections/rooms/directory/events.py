@@ -8,7 +8,13 @@ from projections.rooms.directory.grants import Grant
 
 
 class DirectoryActivated(NamedTuple):
-    """Every process can read the directory's events and attributed events, so the primary may log them from now on."""
+    """The log reached the first format level. Release 0.3.0 logs this instead of `FormatLevelRaised`."""
+
+
+class FormatLevelRaised(NamedTuple):
+    """Every process can read what this level and the lower ones allow (`format_levels`)."""
+
+    level: int
 
 
 class GrantCreated(NamedTuple):
@@ -69,6 +75,7 @@ class ProgramAliased(NamedTuple):
 
 DirectoryChange = (
     DirectoryActivated
+    | FormatLevelRaised
     | GrantCreated
     | LinkRedeemed
     | GrantsRevoked

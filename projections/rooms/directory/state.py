@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory import events
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 
 SUPERSEDED_IMPORTS_MAX: Final = 10_000
@@ -19,8 +20,8 @@ class Directory:
     def __init__(self) -> None:
         self.seq = 0
         """The sequence number of the directory's latest event."""
-        self.is_active = False
-        """Whether the activation was logged. Until then the log must stay readable for older releases."""
+        self.format_level = 0
+        """Limits what may be logged, so that older releases can read the log during an upgrade."""
         self.grants: dict[str, Grant] = {}
         """The unrevoked grants by id, oldest first. Expired links stay until the next link is created."""
         self.grant_counts: Counter[str] = Counter()
@@ -37,11 +38,19 @@ class Directory:
         self.program_aliases: dict[tuple[int, int], int] = {}
         """The program id in the log, by faculty id and the id that the faculty's process uses."""
 
+    @property
+    def is_active(self) -> bool:
+        """Whether the format level allows the directory."""
+        return self.format_level >= DIRECTORY_LEVEL
+
     def apply(self, record: events.DirectoryEvent, seq: int, ts_us: int) -> None:
         self.seq = seq
         match record:
             case events.DirectoryActivated():
-                self.is_active = True
+                self.format_level = DIRECTORY_LEVEL
+            case events.FormatLevelRaised():
+                require_known_level(record.level)
+                self.format_level = record.level
             case events.GrantCreated():
                 self._add_grant(Grant(*record.grant), ts_us)
             case events.LinkRedeemed():
@@ -115,6 +124,8 @@ class Directory:
             tuple(self.latest_imports.items()),
             tuple(self.superseded_imports),
             tuple(self.program_aliases.items()),
+            # At the first level the data must equal that of release 0.3.0, because servers compare its digest.
+            *([self.format_level] if self.format_level > DIRECTORY_LEVEL else ()),
         )
 
     @classmethod
@@ -122,8 +133,10 @@ class Directory:
         directory = cls()
         if not plain:
             return directory
-        directory.is_active = True
-        directory.seq, grants, revoked, keys, faculties, directory.current_term, imports, superseded, aliases = plain
+        directory.seq, grants, revoked, keys, faculties, term, imports, superseded, aliases, *later_fields = plain
+        directory.format_level = later_fields[0] if later_fields else DIRECTORY_LEVEL
+        require_known_level(directory.format_level)
+        directory.current_term = term
         directory.grants = {fields[0]: Grant(*fields) for fields in grants}
         directory.grant_counts = Counter(grant.kind for grant in directory.grants.values())
         directory.revoked = dict(revoked)

@@ -9,7 +9,8 @@ from typing import Any, Final
 from es.codec import Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.directory.events import DirectoryEvent, public_fields
+from projections.rooms.directory.events import DirectoryEvent, FormatLevelRaised, public_fields
+from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, Room
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Period
@@ -129,6 +130,8 @@ class EventExporter:
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
         if isinstance(record, DirectoryEvent):
+            if isinstance(record, FormatLevelRaised):
+                require_known_level(record.level)
             return {name: _to_json_types(value) for name, value in public_fields(record).items()}
         match record:
             case events.Reserved():

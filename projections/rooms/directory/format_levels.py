@@ -1,0 +1,25 @@
+"""Internal: the log's format level, which limits what the primary may write.
+
+Older releases halt at what they cannot read, so a release keeps to the log's level until `aulario upgrade finish`
+raises it. They also halt at the event that raises it, and therefore never misread a later event.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from es.machine import UnknownEvent
+
+DIRECTORY_LEVEL: Final = 1
+"""Allows the directory, attributions, `Reinstated` and `Corrected` version 4."""
+
+MOMENTS_LEVEL: Final = 2
+"""Allows moments, partial reinstatements, digests of imports, releases that undo, and requests over capacity."""
+
+NEWEST_LEVEL: Final = MOMENTS_LEVEL
+
+
+def require_known_level(level: int) -> None:
+    """Raise UnknownEvent for the level of a newer release."""
+    if level > NEWEST_LEVEL:
+        raise UnknownEvent(f"format level {level} is unknown; this release supports levels up to {NEWEST_LEVEL}")
