@@ -24,12 +24,13 @@ from ops.terminal.output import TABLE, cell_text, print_rows
 from ops.terminal.time_zone import zone_name
 from ops.terminal.wrapping import terminal_width
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.events import TYPES
 from projections.rooms.history.export import EventExporter
 
 Event = Mapping[str, Any]
 
-FOLLOW_WIDTHS: Final = {"seq": 5, "time": 8, "type": 17}
-"""The columns of `--follow` before "what". Their widths are set here, because the rows are not known in advance."""
+FOLLOW_WIDTHS: Final = {"seq": 4, "time": 8, "type": max(map(len, TYPES))}
+"""The initial widths of the columns of `--follow` before "what", because the rows are not known in advance."""
 FOLLOW_COURSES_MAX: Final = 10_000
 """`--follow` remembers the courses of this many requests, to name them in later events."""
 
@@ -64,7 +65,7 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
     columns: dict[str, int] = {}
     courses: OrderedDict[Transaction, str] = OrderedDict()
     for events in chunks:
-        needed_columns = _follow_mode_column_widths(events[-1]["seq"] if events else 0, width)
+        needed_columns = _follow_mode_column_widths(columns or FOLLOW_WIDTHS, events, width)
         if needed_columns != columns:
             columns, widths = needed_columns, list(needed_columns.values())
             print_header(align_row_lines([[name] for name in columns], widths), width)
@@ -80,9 +81,12 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
             courses.popitem(last=False)
 
 
-def _follow_mode_column_widths(last_seq: int, width: int) -> dict[str, int]:
-    """Return the width of each column of `--follow` for the events up to `last_seq`."""
-    columns = FOLLOW_WIDTHS | {"seq": max(FOLLOW_WIDTHS["seq"], len(str(last_seq)))}
+def _follow_mode_column_widths(current: Mapping[str, int], events: Sequence[Event], width: int) -> dict[str, int]:
+    """Return the width of each column of `--follow`, widened so that no event's number or type is broken."""
+    columns = {name: current[name] for name in FOLLOW_WIDTHS}
+    for event in events:
+        for name in ("seq", "type"):
+            columns[name] = max(columns[name], len(str(event[name])))
     remaining_width = width - line_width([*columns.values(), 0])
     return columns | {"what": max(remaining_width, COLUMN_WIDTH_MIN)}
 
