@@ -58,10 +58,13 @@ class AllowListWatcher:
         self._next_check_s = now_s + (WHOLE_CHECK_S if is_unchanged else RECHECK_S)
 
     def _log_problems(self) -> None:
-        """Log each problem with the allow-list's files once, when it first appears."""
+        """Log each problem with the allow-list's files when it appears and when it is gone."""
         for problem in self.allow_list.problems:
             if problem not in self._problems:
                 logger().warning("problem in the allow-list", why=problem)
+        for problem in self._problems:
+            if problem not in self.allow_list.problems:
+                logger().info("problem in the allow-list resolved", was=problem)
         self._problems = self.allow_list.problems
 
 

@@ -40,6 +40,8 @@ class SigningKeys:
             return False
         self._secret_version = state
         previous_seed, self.seed = self.seed, self._load()
+        if previous_seed is None and self.seed is not None:
+            logger().info("loaded the signing key; checkpoints are signed from now on")
         return self.seed != previous_seed
 
     def _load_public_keys(self) -> dict[str, tuple[bytes, ...]]:

@@ -38,8 +38,8 @@ class _LogFile(FileIO):
 def configure(*, level: str = "info", log_file: Path | None = None, **bound: object) -> TextIO:
     """Set up logging and return the log stream. Call this once, at process start.
 
-    The `bound` fields, such as node="a", are added to every line. Raises OSError if the file cannot be opened for
-    appending.
+    The `bound` fields, such as node="a", are added to every JSON line; a terminal shows only one process. Raises
+    OSError if the file cannot be opened for appending.
     """
     stream: TextIO = sys.stderr
     if log_file is not None:
@@ -55,9 +55,11 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         structlog.contextvars.merge_contextvars,
         add_log_node,
         structlog.processors.add_log_level,
-        structlog.processors.TimeStamper(fmt="iso", utc=True, key="ts"),
     ]
-    if not is_terminal:
+    if is_terminal:
+        processors.append(structlog.processors.TimeStamper(fmt="%H:%M:%S", utc=False, key="ts"))
+    else:
+        processors.append(structlog.processors.TimeStamper(fmt="iso", utc=True, key="ts"))
         processors.append(structlog.processors.format_exc_info)
     structlog.configure(
         processors=[*processors, renderer],
@@ -65,7 +67,8 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         logger_factory=structlog.WriteLoggerFactory(stream),
         cache_logger_on_first_use=True,
     )
-    structlog.contextvars.bind_contextvars(**bound)
+    if not is_terminal:
+        structlog.contextvars.bind_contextvars(**bound)
     _log_node.set(None)
     return stream
 

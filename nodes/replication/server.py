@@ -30,7 +30,7 @@ from es.replication.effects import (
     SendAnswers,
     SendMessage,
 )
-from es.replication.messages import Checkpointed, Message, StateDigest
+from es.replication.messages import Batches, Checkpointed, Message, StateDigest
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
@@ -51,6 +51,7 @@ from nodes.replication.log_writer import LogWriter
 from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.peer_links import PeerLinks
 from nodes.replication.replaced_states import ReplacedStateCollector
+from nodes.replication.replication_logger import ReplicationLogger
 from nodes.replication.server_status import ServerStatus
 from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, rollback_recovery_advice
 from nodes.replication.snapshots.manager import SnapshotManager
@@ -136,6 +137,7 @@ class Server:
         )
         self._replica_due_us = now.boot_us
         self._progress_logger = ProgressLogger(self.replica, now)
+        self._replication_logger = ReplicationLogger(self.replica)
         self._is_shutting_down = False
         self.status = ServerStatus(
             config,
@@ -183,6 +185,7 @@ class Server:
             self._execute_effects(self.replica.tick(now), now)
             self._replica_due_us = self.replica.deadline(now)
         self._frontend_guard.on_turn(now)
+        self._replication_logger.on_turn(now)
         if now.boot_us >= self._heartbeat_schedule.next_us:
             self._on_heartbeat(now)
         if self._is_shutting_down and self.replica.has_left(now):
@@ -218,6 +221,8 @@ class Server:
             self._digest_manager.on_message(message)
         else:
             self._execute_effects(self.replica.step(message, sender, now), now)
+            if isinstance(message, Batches):
+                self._replication_logger.on_batches(message, now)
 
     def _on_log_written(self, now: ClockReading) -> None:
         self._execute_effects(self.replica.on_persisted(self._log_writer.last_durable_serial(), now), now)
@@ -262,7 +267,7 @@ class Server:
     def _on_role_change(self, change: RoleChanged, now: ClockReading) -> None:
         self.metrics.on_role(change, now)
         self._heartbeat_schedule.make_due_now()
-        logger().info(
+        logger().debug(
             "role changed", before=change.before.value, role=change.after.value, epoch=change.epoch, why=change.reason
         )
 

@@ -19,6 +19,7 @@ class ProgressLogger:
         self._replica = replica
         self._next_report_us = now.boot_us + EVERY_US
         self._logged_seq = 0
+        self._logged_reason: str | None = None
         self._is_ready = False
 
     def on_turn(self, now: ClockReading) -> None:
@@ -27,12 +28,16 @@ class ProgressLogger:
         if not self._is_ready and not node.has_unapplied_commits:
             self._is_ready = True
             notify(READY=1)
+        if self._logged_reason is not None and replica.blocked_reason(now) is None:
+            self._logged_reason = None
+            logger().info("no longer waiting", epoch=node.epoch)
         if now.boot_us < self._next_report_us:
             return
         self._next_report_us = now.boot_us + EVERY_US
         reason = replica.blocked_reason(now)
         notify(STATUS=reason or f"follows epoch {node.epoch}")
-        if reason is not None:
+        if reason not in (None, self._logged_reason):
+            self._logged_reason = reason
             logger().warning("waiting", why=reason, epoch=node.epoch)
         if node.fold.seq > self._logged_seq and (node.has_unapplied_commits or replica.lag_us(now) >= EVERY_US):
             self._logged_seq = node.fold.seq

@@ -140,7 +140,7 @@ class WitnessProcess(Collector):
             case SaveRegister(register):
                 self._save_register(register)
                 logger().info(
-                    "register changed",
+                    "primary or in-sync servers changed",
                     epoch=register.epoch,
                     primary=register.primary.node,
                     in_sync=[member.node for member in register.in_sync],

@@ -137,6 +137,9 @@ class CurveSecurity:
         """Record the current key of each called peer, and return whether a socket may still expect another."""
         previous_keys = self._pinned_keys
         self._pinned_keys = {(peer, self._key_of(peer)) for peer, _ in previous_keys}
+        for peer, key in self._pinned_keys:
+            if key is not None and (peer, None) in previous_keys:
+                logger().info("the peer now has an allowed key", peer=str(peer))
         return self._pinned_keys != previous_keys
 
     def _key_of(self, peer: Principal) -> bytes | None:
@@ -156,6 +159,8 @@ class CurveSecurity:
                 logger().error("could not load the new secret key; keeping the old one", why=str(error))
             self._secret_problem = str(error)
             return False
+        if self._secret_problem is not None:
+            logger().info("loaded the secret key")
         self._secret_problem = None
         is_replaced = secret.curve_public != self._secret_keys.curve_public
         self._secret_keys = secret

@@ -26,14 +26,14 @@ RECONNECT_AFTER_US: Final = 250_000
 class _OutgoingConnection:
     """Connection state of one monitored socket.
 
-    `lost_us` is the time of the disconnect, or None while connected or reconnecting. `is_logged` suppresses further
-    warnings until the next successful handshake. `failing_since_us` is the time of the first event since that
+    `lost_us` is the time of the disconnect, or None while connected or reconnecting. `logged_endpoint` is set from a
+    warning until the next successful handshake. `failing_since_us` is the time of the first event since that
     handshake, so it is None while the connection works.
     """
 
     events: Socket
     lost_us: int | None = None
-    is_logged: bool = False
+    logged_endpoint: str | None = None
     failing_since_us: int | None = None
 
 
@@ -75,8 +75,8 @@ class Reconnector:
         for socket, state in abandoned:
             state.lost_us = None
             endpoint = reconnect(socket)
-            if not state.is_logged:
-                state.is_logged = True
+            if state.logged_endpoint is None:
+                state.logged_endpoint = endpoint
                 logger().warning("reconnecting to a peer that sent invalid data", endpoint=endpoint)
         return len(abandoned)
 
@@ -85,7 +85,9 @@ class Reconnector:
             event, _ = decode_monitor_event(frames)
             state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
-                state.is_logged = False
+                if state.logged_endpoint is not None:
+                    logger().info("reconnected to the peer", endpoint=state.logged_endpoint)
+                state.logged_endpoint = None
                 state.failing_since_us = None
             elif state.failing_since_us is None:
                 state.failing_since_us = now.boot_us

@@ -145,6 +145,8 @@ class DigestManager:
             self._log_failure(job.seq, str(error))
             return
         if digest is not None:
+            if self._logged_failure is not None:
+                logger().info("the state can be hashed again", seq=job.seq)
             self._job = self._logged_failure = None
             self._finished_job = job
             self._uncommitted_digest = StateDigest(

@@ -61,6 +61,7 @@ class SnapshotManager:
         self._snapshot_seq = 0
         """The sequence number of the newest snapshots."""
         self._log_damage: LogDamaged | None = None
+        self._has_write_failed = False
         self._writer_process: subprocess.Popen[bytes] | None = None
         self._forked_writer: DigestProcess | None = None
         self._batch_buffer = BatchBuffer()
@@ -197,6 +198,7 @@ class SnapshotManager:
         self._forked_writer = None
         if status == 0:
             self._advance_to(fork.seq)
+            self._log_recovery()
         else:
             logger().info(FROM_THE_LOG, why=fork.failure())
             self._log_fallback_at_s = time.monotonic()
@@ -215,4 +217,12 @@ class SnapshotManager:
             return
         self._writer_process = None
         if status:
+            self._has_write_failed = True
             logger().warning("no snapshot was written", status=status)
+        else:
+            self._log_recovery()
+
+    def _log_recovery(self) -> None:
+        if self._has_write_failed:
+            self._has_write_failed = False
+            logger().info("snapshots are being written again")

@@ -53,6 +53,9 @@ def test_key_reload_without_free_descriptors_is_logged_once_and_retried(
     assert (output.out + output.err).count("problem in the allow-list") == 1
     assert curve.refresh() == KeyChange(is_allow_list=True, revoked=frozenset(), must_reopen=True)
     assert curve.refresh() == KeyChange(is_allow_list=False, revoked=frozenset(), must_reopen=False)
+    output = capsys.readouterr()
+    assert (output.out + output.err).count("loaded the secret key") == 1
+    assert (output.out + output.err).count("problem in the allow-list resolved") == 1
 
 
 def test_a_new_connection_does_not_hide_that_older_ones_expect_a_replaced_key(tmp_path: Path) -> None:

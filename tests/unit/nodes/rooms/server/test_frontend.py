@@ -20,7 +20,7 @@ from nodes.rooms.permissions import ROLES
 from nodes.rooms.server.broker import Broker
 from nodes.rooms.server.frontend import Frontend
 from nodes.rooms.server.metrics import OVERLOAD
-from nodes.rooms.server.overload import LOOK_US, REFUSALS
+from nodes.rooms.server.overload import LOOK_US, QUIET_US, REFUSALS
 from nodes.transport import authorization, rejection_log, sockets
 from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import CurveSecurity
@@ -206,3 +206,8 @@ def test_overload_raises_one_alert_and_logs_the_heaviest_sender(harness: Fronten
     assert (line["sent_most"], line["sent_bytes"]) == ("faculty:3", len(large_payload))
     events = [entry for effect in harness.servers.committed for batch in effect.batches for entry in batch.entries]
     assert [entry.body for entry in events if entry.type == "AlertRaised"] == [(OVERLOAD, None)]
+
+    harness.servers.cluster.run_for(QUIET_US)
+    with capture_logs() as lines:
+        harness.servers.run(harness.frontend.on_turn, harness.servers.now)
+    assert [line["event"] for line in lines] == ["no longer overloaded"]
