@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -93,6 +94,12 @@ def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> Cluste
         raise ConfigError("--machine", "two servers have the same address; give each server its own machine")
     if config.engine is not None and WITNESS in hosts:
         raise ConfigError("--machine", "a cluster that keeps its log in NATS has no witness; omit its address")
+    loopback_names = [name for name, host in hosts.items() if _is_loopback(host)]
+    if 0 < len(loopback_names) < len(hosts):  # a trial on one computer has only loopback addresses
+        name = loopback_names[0]
+        raise ConfigError(
+            "--machine", f"the other machines cannot reach {name} at {hosts[name]}; give its address on the network"
+        )
 
     witness_host = hosts.get(WITNESS, hosts[server_names[-1]])
     witness = replace(
@@ -110,6 +117,13 @@ def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> Cluste
     )
     servers = tuple(_server_on_host(config, server, hosts[server.name]) for server in config.servers)
     return replace(config, servers=servers, witness=witness, faculties=faculties)
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return "localhost" in host.split(".")  # `aulario join` checks what other names resolve to
 
 
 def _server_on_host(config: ClusterConfig, server: ServerConfig, host: str) -> ServerConfig:

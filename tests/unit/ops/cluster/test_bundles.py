@@ -110,7 +110,7 @@ def test_a_damaged_bundle_is_refused(home, damage, message):
 
 
 def test_a_bundle_for_another_machine_is_refused(tmp_path):
-    run(tmp_path, "init", A, "--machine", "b=192.0.2.12", "--faculties", 0)
+    run(tmp_path, "init", "--machine=a=192.0.2.11", "--machine=b=192.0.2.12", "--faculties", 0)
     assert_refused(tmp_path, ["join", "b.bundle"], "is for machine b at 192.0.2.12, which is not an address of this")
 
 
@@ -139,6 +139,8 @@ def test_a_bundle_in_format_1_can_be_joined(tmp_path):
         ([A], "one address for each of the servers a, b"),
         ([A, "--machine=c=127.0.0.12"], "one address for each of the servers a, b"),
         ([A, "--machine=b=127.0.0.11"], "two servers have the same address"),
+        ([A, "--machine=b=192.0.2.12"], "cannot reach a at 127.0.0.11"),
+        (["--machine=a=one.example", "--machine=b=two.example", "--machine=witness=localhost"], "cannot reach witness"),
         ([A, A], "a is given twice"),
         ([A, "--machine=b=10.0.0.12:5555"], "expected a name and an IPv4 address"),
         ([A, "--machine=b=10.0.0.300"], "expected a name and an IPv4 address"),
