@@ -1,11 +1,13 @@
 """Store the witness's membership record (register), which names the primary and the servers in sync.
 
-The file starts with a SHA-256 checksum and is replaced atomically.
+The file starts with a SHA-256 checksum and is replaced atomically. Each change is written into a spare file, and
+the replaced file becomes the next spare, so that a change needs no free disk space.
 """
 
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 
@@ -40,14 +42,29 @@ def create(path: Path, record: bytes) -> None:
 
 def save(path: Path, record: bytes) -> None:
     """Replace the membership record durably. Raises LogWriteFailed, leaving the previous one valid."""
-    temporary = path.with_suffix(".new")
+    spare, previous = path.with_suffix(".new"), path.with_suffix(".old")
     try:
-        descriptor = open_with_spare_descriptor(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(sha256(record).digest() + record)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
+        _overwrite(spare, sha256(record).digest() + record)
+        previous.unlink(missing_ok=True)  # left by a crash
+        with suppress(OSError):  # there is no record yet, or the file system has no hard links
+            os.link(path, previous)
+        spare.replace(path)
         flush_directory(path.parent)
     except OSError as error:
         raise LogWriteFailed(f"could not write the membership record to {path}: {error.strerror}") from error
+
+    # The previous file may be reused only after the flush. Until then, a power cut could make it the record again.
+    with suppress(OSError):
+        if previous.exists():
+            previous.replace(spare)
+        else:
+            _overwrite(spare, bytes(HASH_BYTES + len(record)))
+
+
+def _overwrite(path: Path, content: bytes) -> None:
+    """Write a file durably without first truncating it, which would free its disk space."""
+    descriptor = open_with_spare_descriptor(path, os.O_WRONLY | os.O_CREAT, 0o600)
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(content)
+        file.truncate()
+        os.fsync(file.fileno())

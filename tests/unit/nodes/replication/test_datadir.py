@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -116,7 +117,7 @@ def test_missing_old_or_damaged_register_is_rebuilt_and_the_old_file_is_kept(
     else:
         path.unlink()
         if damage == "no directory":
-            path.parent.rmdir()
+            shutil.rmtree(path.parent)
     old_contents = [path.read_bytes()] if path.exists() else []
     assert rebuild_witness(cluster.config) == (True, ())
     assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 2, "")
