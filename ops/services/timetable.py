@@ -18,7 +18,7 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
-from projections.rooms.queries.request_schedules import Booking, limited_closures
+from projections.rooms.queries.request_schedules import BookedTimes, limited_closures
 from projections.rooms.queries.timetable import (
     Meeting,
     further_names,
@@ -103,7 +103,7 @@ def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting,
 
 
 def date_footnotes(
-    bookings: Mapping[str, Sequence[Booking]], meetings: Iterable[Meeting], translate: Translations
+    bookings: Mapping[str, Sequence[BookedTimes]], meetings: Iterable[Meeting], translate: Translations
 ) -> dict[str, set[tuple[str, int]]]:
     """Return the (room, request) pairs of the meetings that are limited to some dates, by the text of those dates."""
     footnotes = defaultdict[str, set[tuple[str, int]]](set)

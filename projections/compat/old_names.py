@@ -108,7 +108,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "rows_of": "serialize_rooms",
     },
     "projections.rooms.domain.dated_times": {"DatedTimes.is_whole": "covers_all_times"},
-    "projections.rooms.domain.effects": {"Booking.dated": "dated_times"},
+    "projections.rooms.domain.effects": {"Booking": "BookingState", "BookingState.dated": "dated_times"},
     "projections.rooms.domain.limits": {"Bounds": "Quotas"},
     "projections.rooms.domain.meeting_times": {
         "are_hours": "are_valid_hours",
@@ -348,6 +348,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "ExportedPlacements.is_needed": "needs_placements",
         "ExportedPlacements.relist": "replace_catalog",
     },
+    "projections.rooms.queries.request_schedules": {"Booking": "BookedTimes"},
     "projections.rooms.queries.requests": {
         "Correction": "CorrectionEvent",
         "Ending": "EndEvent",

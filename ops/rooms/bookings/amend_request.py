@@ -28,7 +28,7 @@ from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option, require_valid_name
 from ops.terminal.output import printable_text
 from projections.rooms.commands import CorrectPlacements
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import current_booking
@@ -135,7 +135,7 @@ def amend_request(
 
 
 def _build_amendment_command(
-    base: CorrectPlacements, booking: Booking, values: NewValues, scope: CorrectionScope
+    base: CorrectPlacements, booking: BookingState, values: NewValues, scope: CorrectionScope
 ) -> CorrectPlacements:
     """Raise InvalidCorrection or click.UsageError."""
     editor = BookingEditor(booking, base)

@@ -40,7 +40,7 @@ from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.history.store import HELD, RequestHistory
 from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, build_explanation
 from projections.rooms.queries.request_schedules import (
-    Booking,
+    BookedTimes,
     Schedule,
     bookings_of,
     limited_closures,
@@ -161,7 +161,7 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
 def _describe_room_state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
     status, states, closed_in = RoomStatusQuery(history), set[str](), list[str]()
-    term_of_booking: dict[Booking, str] = {}
+    term_of_booking: dict[BookedTimes, str] = {}
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
             part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
@@ -179,7 +179,7 @@ def _describe_room_state(history: RequestHistory, room: str, today: date, *, was
     return _describe_bookings(history, term_of_booking)
 
 
-def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking, str]) -> str:
+def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedTimes, str]) -> str:
     """Say who has a room as the end of a sentence, such as "belongs to Física"."""
     is_shared = any(booking.when.hours or not booking.when.covers_all_times for booking in term_of_booking)
     names_terms, translate = len(set(term_of_booking.values())) > 1, get_translations(LANGUAGE)

@@ -36,7 +36,7 @@ from ops.terminal.options import (
 from ops.terminal.output import JSON, TABLE, output_option, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.commands import CorrectPlacements, Release
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import current_booking
 
@@ -46,7 +46,7 @@ class _Transaction(NamedTuple):
 
     id: str
     term: str | None = None
-    booking: Booking | None = None
+    booking: BookingState | None = None
     seq: int = 0
 
 

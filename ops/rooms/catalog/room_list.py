@@ -34,7 +34,7 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
-from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, weekly_order
+from projections.rooms.queries.request_schedules import BookedTimes, bookings_of, limited_closures, weekly_order
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_search import has_feature, room_states
 from projections.rooms.queries.room_status import FREE, HELD, TAKEN, RoomState
@@ -202,7 +202,7 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
         print_rows(rows, columns, output)
 
 
-def _room_bookings(room: Room, bookings: Mapping[str, Sequence[Booking]], hours: Hours) -> Sequence[Booking]:
+def _room_bookings(room: Room, bookings: Mapping[str, Sequence[BookedTimes]], hours: Hours) -> Sequence[BookedTimes]:
     """Return the distinct bookings of a room or its parts at these times, in weekly order."""
     overlapping = {
         booking for part in room.parts or (room.id,) for booking in bookings.get(part, ()) if booking.overlaps(hours)
@@ -228,7 +228,7 @@ def _room_row(state: RoomState) -> dict[str, Any]:
     }
 
 
-def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any]:
+def _occupant_fields(history: RequestHistory, booking: BookedTimes) -> dict[str, Any]:
     lifecycle = RequestQuery(history).lifecycle_of(booking.request)
     assert lifecycle is not None, "every booking belongs to a request"
     return {

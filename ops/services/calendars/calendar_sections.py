@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
@@ -169,7 +169,7 @@ def _build_calendar_section(history: RequestHistory, term: TermRoomHistory, row:
     )
 
 
-def _build_section_version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
+def _build_section_version(booking: BookingState, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
     """Describe a booking with the room names of `catalog`, which is the current one."""
     requirements = booking.requirements
     placements = []

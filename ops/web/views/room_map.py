@@ -37,7 +37,7 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import RoomClosure
-from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, schedule_of
+from projections.rooms.queries.request_schedules import BookedTimes, bookings_of, limited_closures, schedule_of
 from projections.rooms.queries.room_status import FREE, HELD, SHARED, TAKEN, RoomState
 from projections.rooms.queries.timetable import TimetableExtent, timetable_extent
 from projections.rooms.queries.upcoming import today_if_running
@@ -223,7 +223,7 @@ class RoomMapBuilder:
         cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single_rooms]
         return RoomMap(term, cells, has_begun=False, hours=hours, calendar=self.calendar(term))
 
-    def bookings(self, room_map: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[Booking]]:
+    def bookings(self, room_map: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[BookedTimes]]:
         """Return the bookings of each occupied room, or of those among `rooms`, in weekly order.
 
         Past meetings are included only if the map is for stated dates.

@@ -19,7 +19,7 @@ from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
-class Booking(NamedTuple):
+class BookingState(NamedTuple):
     """A confirmed request at one point of the log. It no longer meets at the times in `released`."""
 
     faculty_id: int
@@ -46,6 +46,9 @@ class Booking(NamedTuple):
             for placement in self.placements
             if (common_times := placement.times & times)
         }
+
+
+Booking = BookingState
 
 
 class Meetings(NamedTuple):
@@ -106,7 +109,7 @@ class BookingEffect(NamedTuple):
         return [*self.moved, *replacements]
 
 
-def effect_between(before: Booking, after: Booking, today: date | None = None) -> BookingEffect:
+def effect_between(before: BookingState, after: BookingState, today: date | None = None) -> BookingEffect:
     """Compare two states of a booking. `today` decides which of its remaining problems are over."""
     old_common, common_times = _common_meetings(before, after)
     room_changes = [] if before.calendar != after.calendar else list(_room_changes(before, after, common_times))
@@ -141,7 +144,7 @@ def sort_effects(effects: Sequence[BookingEffect]) -> list[BookingEffect]:
     return sorted(effects, key=lambda effect: (effect.unplaced is None, effect.name, effect.key))
 
 
-def _common_meetings(old_booking: Booking, new_booking: Booking) -> tuple[Times, Times]:
+def _common_meetings(old_booking: BookingState, new_booking: BookingState) -> tuple[Times, Times]:
     """Return the meetings that both states have at the same date and time, in the weeks of each state's calendar."""
     old_calendar, calendar = old_booking.calendar, new_booking.calendar
     if old_calendar is None and calendar is not None:
@@ -159,7 +162,7 @@ def _common_meetings(old_booking: Booking, new_booking: Booking) -> tuple[Times,
     return common_times, common_times
 
 
-def _meetings_by_room(booking: Booking, times: Times) -> list[Meetings]:
+def _meetings_by_room(booking: BookingState, times: Times) -> list[Meetings]:
     rooms = booking.rooms_during(times)
     meetings = [Meetings(room.id, booking.dated_times(room_times)) for room, room_times in rooms.items()]
     if roomless_times := times - union(rooms.values()):
@@ -167,7 +170,7 @@ def _meetings_by_room(booking: Booking, times: Times) -> list[Meetings]:
     return meetings
 
 
-def _room_changes(old_booking: Booking, new_booking: Booking, times: Times) -> Iterator[RoomChange]:
+def _room_changes(old_booking: BookingState, new_booking: BookingState, times: Times) -> Iterator[RoomChange]:
     """Pair the rooms that meetings leave with those that they get, classrooms with classrooms and labs with labs."""
     for as_lab in (False, True):
         old_rooms, new_rooms = (_times_by_room(booking, times, as_lab) for booking in (old_booking, new_booking))
@@ -188,7 +191,7 @@ def _room_changes(old_booking: Booking, new_booking: Booking, times: Times) -> I
         )
 
 
-def _times_by_room(booking: Booking, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
+def _times_by_room(booking: BookingState, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
     return {
         booking.catalog.ids[placement.room]: placement.times & times
         for placement in booking.placements

@@ -15,7 +15,7 @@ from projections.rooms.commands import (
     CorrectPlacements,
     Result,
 )
-from projections.rooms.domain.effects import Booking, effect_between
+from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
@@ -149,7 +149,7 @@ class BookingChanges:
         return tuple(correction for correction in corrections if self._dry_run.apply(term, correction) is None)
 
 
-def _without_past_meetings(booking: Booking, first_day: date | None) -> Booking:
+def _without_past_meetings(booking: BookingState, first_day: date | None) -> BookingState:
     """Leave out the past meetings, which a replaced booking keeps."""
     if first_day is None or booking.calendar is None:
         return booking

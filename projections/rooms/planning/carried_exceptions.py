@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from datetime import date
 
 from projections.rooms.commands import Amendment, CorrectPlacements
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
 from projections.rooms.domain.requirements import display_name
@@ -16,7 +16,7 @@ from projections.rooms.planning.dry_run import NO_CORRECTION
 
 
 def corrections_for_exceptions(
-    old: Booking, new: Booking, first_day: date | None, *, keeps_name: bool
+    old: BookingState, new: BookingState, first_day: date | None, *, keeps_name: bool
 ) -> Iterator[CorrectPlacements]:
     """Yield a correction for the name, one for the cancellations, and one for each move, which may find no room."""
     amendment = Amendment(new.faculty_id, new.transaction_id)

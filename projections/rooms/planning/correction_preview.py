@@ -10,7 +10,7 @@ from es.machine import Accepted, Event
 from projections.rooms.commands import Correct, CorrectPlacements, Release, Result, SetTermDates, TermChangeResult
 from projections.rooms.correction_results import allocations_after
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.effects import Booking, BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -49,7 +49,9 @@ def preview_change(
     return ChangePreview(decision.answer, sort_effects(list(effects.values())))
 
 
-def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[TransactionKey, tuple[Booking, Booking]]]:
+def _changed_bookings(
+    state: WriteModel, event: Event
+) -> Iterator[tuple[TransactionKey, tuple[BookingState, BookingState]]]:
     """Yield the states before and after an event of each booking that it concerns."""
     if event.type == Corrected.__name__:
         for key, (requirements, placements, _) in allocations_after(Corrected(*event.body), state.placements).items():
@@ -69,12 +71,12 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
                 yield key, (booking, booking._replace(calendar=calendar))
 
 
-def booking_from_state(state: WriteModel, key: TransactionKey) -> Booking:
+def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
     outcome = state.find_outcome(*key)
     assert outcome is not None, "an allocation in an open term has no stored outcome"
     term = state.term_by_number(outcome.term)
     past_placements = term.past.get(key)
-    booking = Booking(
+    booking = BookingState(
         faculty_id=key[0],
         transaction_id=transaction_id_of(key[1]),
         program=state.programs[key[0], outcome.program_id],

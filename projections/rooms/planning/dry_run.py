@@ -21,7 +21,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions.results import result_of
 from projections.rooms.decisions.retries import without_past_rooms
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -140,7 +140,7 @@ class DryRun:
         answer = self.execute(command._replace(since=self.since))
         return answer if isinstance(answer, Result) else None
 
-    def booking(self, faculty_id: int, transaction_id: str) -> Booking:
+    def booking(self, faculty_id: int, transaction_id: str) -> BookingState:
         return booking_from_state(self.state, (faculty_id, request_id_of(transaction_id)))
 
     def release(self, transaction_id: str, faculty_id: int) -> None:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -75,7 +75,7 @@ def change_rooms(dry_run: DryRun, term: Term, comparisons: Mapping[int, RowCompa
 
 
 def move_replacement_to_kept_room(
-    dry_run: DryRun, term: Term, row: PreviewRow, old: Booking
+    dry_run: DryRun, term: Term, row: PreviewRow, old: BookingState
 ) -> tuple[CorrectPlacements, ...]:
     """Move a new booking to the room that it should keep, which the booking that it replaced may have occupied.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
-from projections.rooms.domain.effects import Booking, BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.events import Corrected, TermDated
@@ -21,14 +21,14 @@ def effects_of_event(history: RequestHistory, seq: int, today: date | None = Non
     return sort_effects([effect for effect in effects if not effect.is_empty])
 
 
-def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
+def booking_at(history: RequestHistory, row: int, seq: int) -> BookingState:
     """Return a confirmed request as it was after event `seq`."""
     parameters, released_times = history.parameters_at(row, seq), NEVER
     term = history.terms[parameters.term]
     if history.ending_seq_at(row, seq):
         release = history.dated_release_at(row, seq)
         released_times = Times.during(release.at if release else None)
-    return Booking(
+    return BookingState(
         faculty_id=history.requester_of(row).faculty_id,
         transaction_id=history.transaction_id(row),
         program=history.program_of(row),
@@ -40,13 +40,13 @@ def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
     )
 
 
-def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> Booking:
+def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> BookingState:
     """Return the request with this number after event `seq`: by default now or, if its term is closed, at its end."""
     row = history.row_count_until(number) - 1
     return booking_at(history, row, seq or history.terms[history.parameters_of(row).term].last_seq or history.seq)
 
 
-def current_booking(history: RequestHistory, faculty_id: int, transaction_id: str) -> tuple[str, Booking] | None:
+def current_booking(history: RequestHistory, faculty_id: int, transaction_id: str) -> tuple[str, BookingState] | None:
     """Return the term and the state of a transaction, or None unless it is confirmed and has not been released."""
     for row in history.rows_with_id(transaction_id):
         if history.requester_of(row).faculty_id == faculty_id and RESULTS[history.result[row]] == CONFIRMED:

@@ -53,7 +53,7 @@ class Revision(NamedTuple):
     result: Schedule
 
 
-class Booking(NamedTuple):
+class BookedTimes(NamedTuple):
     """The times at which a request occupies a room."""
 
     request: int
@@ -130,18 +130,18 @@ def bookings_of(
     *,
     today: date | None = None,
     with_past: bool = False,
-) -> Mapping[str, Sequence[Booking]]:
+) -> Mapping[str, Sequence[BookedTimes]]:
     """Return the bookings and proposals of each occupied single room in weekly order; for a closed term, its last.
 
     `rooms` limits the result to these rooms, and `today` to that day onward (see `queries.upcoming`). `with_past` adds
     the past meetings of released requests, for questions about dates.
     """
     term_history = history.terms[term]
-    seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[Booking]](list)
+    seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[BookedTimes]](list)
     for holder, dated_times in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
         room = term_history.catalog.rooms[holder.position]
         for single_room in room.parts or (room.id,):
-            bookings[single_room].append(Booking(history.decided[holder.row], dated_times))
+            bookings[single_room].append(BookedTimes(history.decided[holder.row], dated_times))
     return {
         room: sorted(room_bookings, key=weekly_order)
         for room, room_bookings in bookings.items()
@@ -149,7 +149,7 @@ def bookings_of(
     }
 
 
-def weekly_order(booking: Booking) -> tuple[object, ...]:
+def weekly_order(booking: BookedTimes) -> tuple[object, ...]:
     return booking.when.stored.spans, booking.request
 
 

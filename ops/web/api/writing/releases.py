@@ -29,7 +29,7 @@ from ops.web.api.writing.replies import Receipt, plain_reason, require_result, t
 from ops.web.api.writing.requests import RequestPath, RequestResult, faculty_id_from_path
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
 from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.history import store
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import booking_at, current_booking
@@ -103,7 +103,7 @@ def _authorize_release(call: Call, faculty_id: int, reason: str | None) -> Princ
 
 
 def _cancellation_result(
-    booking: Booking, note: str | None, receipt: Receipt | None, sections: list[SectionEffect]
+    booking: BookingState, note: str | None, receipt: Receipt | None, sections: list[SectionEffect]
 ) -> ReleaseResult:
     rooms = [booking.catalog.ids[placement.room] for placement in booking.placements]
     return ReleaseResult(booking.transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)
@@ -118,7 +118,7 @@ def _is_released(history: RequestHistory, faculty_id: int, transaction_id: str) 
     return any(store.RESULTS[history.result[row]] == store.RELEASED for row in rows)
 
 
-def _had_meetings(history: RequestHistory, booking: Booking, scope: CorrectionScope) -> bool:
+def _had_meetings(history: RequestHistory, booking: BookingState, scope: CorrectionScope) -> bool:
     """Return whether any earlier version of a booking met within `scope`."""
     times = scope.resolve_times(booking.calendar).times
     return any(

@@ -20,7 +20,7 @@ from ops.web.server import translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.term_calendar import Occurrence
@@ -114,6 +114,6 @@ def has_ended(meeting: Occurrence) -> bool:
     return (meeting.day, meeting.end) <= (time.date(), time.hour * 60 + time.minute)
 
 
-def rooms_of_meeting(booking: Booking, meeting: Occurrence) -> list[Room]:
+def rooms_of_meeting(booking: BookingState, meeting: Occurrence) -> list[Room]:
     assert booking.calendar is not None, "only a term with dates has meetings"
     return list(booking.rooms_during(Times((span_on_date(*meeting, booking.calendar),))))

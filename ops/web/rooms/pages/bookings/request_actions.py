@@ -33,7 +33,7 @@ from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
-from projections.rooms.domain.effects import Booking, effect_between
+from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.effects import booking_of
 
@@ -133,7 +133,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
     ]
 
 
-def _describe_removed_meetings(booking: Booking, scope: CorrectionScope, translate: Translations) -> list[str]:
+def _describe_removed_meetings(booking: BookingState, scope: CorrectionScope, translate: Translations) -> list[str]:
     """Describe the meetings that releasing all of a booking's rooms would remove, if it has meeting times."""
     times = scope.resolve_times(booking.calendar).for_request(booking.requirements, booking.calendar).times
     effect = effect_between(booking, booking._replace(released=times))

@@ -49,7 +49,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.request_schedules import Booking, revisions_of
+from projections.rooms.queries.request_schedules import BookedTimes, revisions_of
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.room_status import FREE, SHARED
 
@@ -226,7 +226,7 @@ def _parse_room_filter(request: Request) -> RoomFilter:
 def _build_room_table(
     follower: LogFollower,
     room_map: RoomMap,
-    bookings: Mapping[str, Sequence[Booking]],
+    bookings: Mapping[str, Sequence[BookedTimes]],
     translate: Translations,
     search: RoomFilter,
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
@@ -267,7 +267,7 @@ def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
     }
 
 
-def _booking_cells(follower: LogFollower, booking: Booking, translate: Translations) -> dict[str, object]:
+def _booking_cells(follower: LogFollower, booking: BookedTimes, translate: Translations) -> dict[str, object]:
     lifecycle, dated_times = follower.requests.lifecycle_of(booking.request), booking.when
     assert lifecycle is not None, "every booking belongs to a request"
     hours, dates = _describe_hours_and_dates(dated_times, translate)
@@ -346,7 +346,7 @@ def _room_occupant_history(
 
 
 def _bookings_on_searched_days(
-    follower: LogFollower, bookings: Sequence[Booking], searched: Hours, translate: Translations
+    follower: LogFollower, bookings: Sequence[BookedTimes], searched: Hours, translate: Translations
 ) -> Iterator[tuple[RequestLifecycle, str, str]]:
     """Yield the request, hours and dates of each booking on the weekdays of a search, or of all without one."""
     days = {start // SLOTS_A_DAY for start, _ in meetings(searched)}

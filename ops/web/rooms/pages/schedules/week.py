@@ -54,7 +54,7 @@ from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_f
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.request_schedules import Booking
+from projections.rooms.queries.request_schedules import BookedTimes
 from projections.rooms.queries.room_status import CLOSED
 from projections.rooms.queries.timetable import (
     Meeting,
@@ -200,7 +200,7 @@ def _filtered_meetings(
 
 
 def _date_footnotes(
-    bookings: Mapping[str, Sequence[Booking]], translate: Translations, columns: Iterable[GridColumn]
+    bookings: Mapping[str, Sequence[BookedTimes]], translate: Translations, columns: Iterable[GridColumn]
 ) -> tuple[Sequence[str], Mapping[tuple[str, int], int]]:
     """Return the dates that a grid's blocks are too small to show, and each (room, request)'s number in that list."""
     footnotes = date_footnotes(

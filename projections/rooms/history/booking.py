@@ -1,0 +1,294 @@
+"""Internal: a booking as of an event, and its timeline. Queries, commands and pages read the history through these."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from datetime import date
+from operator import itemgetter
+from typing import Final, NamedTuple
+
+from projections.rooms import events
+from projections.rooms.domain.dated_times import DatedTimes, times_on
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.placements import Placements, selection_of
+from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.columns import CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
+from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
+from projections.rooms.policies.base import RoomSelection
+
+DISMISSED: Final = "Dismissed"
+"""The kind of step in which a correction dismissed a denied request."""
+
+
+class Booking:
+    """A request and its rooms after event `seq`. Most values are computed on demand, so it is cheap to create.
+
+    row            its handle for `RequestHistory.booking`
+    number         the event that proposed rooms or denied it. Unlike a transaction id, it is never reused
+    sent_program   the program's name as the request spelled it
+    answered_seq   the event that denied it or ended its proposal; 0 while the proposal is pending
+    ended_seq      the event that left it without rooms, or 0
+    """
+
+    __slots__ = (
+        "_parameters", "answered_seq", "ended_seq", "faculty_id", "history", "number", "program_id", "row",
+        "sent_program", "seq",
+    )  # fmt: skip
+
+    def __init__(self, history: RequestColumns, row: int, seq: int) -> None:
+        self.history, self.row, self.seq, self.number = history, row, seq, history.decided[row]
+        self.faculty_id, self.program_id, self.sent_program = history.askers.values[history.asker[row]]
+        self.answered_seq = history.answered[row] if history.answered[row] <= seq else 0
+        self.ended_seq = history.ending_seq_at(row, seq)
+        self._parameters: RequestParameters | None = None
+
+    def at(self, seq: int) -> Booking:
+        """Return this booking after another event. Before its own first event, it has its original values."""
+        return Booking(self.history, self.row, seq)
+
+    # -- who asked for what
+
+    @property
+    def transaction_id(self) -> str:
+        return self.history.transaction_id(self.row)
+
+    @property
+    def faculty(self) -> str:
+        return self.history.faculties[self.faculty_id]
+
+    @property
+    def program(self) -> str:
+        """The program's registered name, which a rename leaves alone."""
+        return self.history.programs[self.faculty_id, self.program_id]
+
+    @property
+    def name(self) -> str:
+        """The displayed name, which all text for people uses."""
+        return display_name(self.program, self.requirements)
+
+    @property
+    def registered_names(self) -> tuple[str, ...]:
+        """The program and section, followed by the cross-listed sections, as first requested."""
+        requirements = self.at(0).requirements
+        return section_name(self.program, requirements.group), *requirements.also
+
+    @property
+    def author(self) -> str | None:
+        """The person or token that made the request, if the log has one."""
+        return self.history.person(self.number)
+
+    @property
+    def term(self) -> TermRoomHistory:
+        return self.history.terms[self.history.term_of(self.row)]
+
+    @property
+    def calendar(self) -> TermCalendar | None:
+        return self.term.calendar_at(self.seq)
+
+    @property
+    def parameters(self) -> RequestParameters:
+        if self._parameters is None:
+            self._parameters = self.history.parameters_at(self.row, self.seq)
+        return self._parameters
+
+    @property
+    def requirements(self) -> Requirements:
+        return self.parameters.fit or ANY
+
+    @property
+    def hours(self) -> Hours:
+        """The exact meeting times; empty for the whole week."""
+        return (self.parameters.fit or ANY).times
+
+    @property
+    def origin(self) -> Origin | None:
+        return Origin.from_stored(self.requirements.origin)
+
+    # -- state
+
+    @property
+    def state(self) -> str:
+        """One of RESULTS."""
+        if not self.ended_seq:
+            return CONFIRMED if self.answered_seq else HELD
+        was_reinstated = self.ended_seq != self.history.ended[self.row]
+        return RELEASED if was_reinstated else RESULTS[self.history.result[self.row]]
+
+    @property
+    def reported_state(self) -> str:
+        """Like `state`, but RELEASED if a correction cancelled all its meetings."""
+        return RELEASED if self.cancelled_seq else self.state
+
+    @property
+    def confirmed_seq(self) -> int:
+        """The event that confirmed it, even if it has ended since, or 0."""
+        is_confirmed = self.answered_seq and self.history.event_type(self.answered_seq) == "Confirmed"
+        return self.answered_seq if is_confirmed else 0
+
+    @property
+    def cancelled_seq(self) -> int:
+        """The correction that cancelled all its meetings, or 0."""
+        return self.history.cancelled_seq(self.row, self.seq)
+
+    @property
+    def dismissed_seq(self) -> int:
+        """The correction that dismissed its denial, or 0."""
+        seq = self.history.dismissed.get(self.row, 0)
+        return seq if seq <= self.seq else 0
+
+    @property
+    def revision_seqs(self) -> list[int]:
+        """The corrections that moved or amended it, oldest first."""
+        versions = self.history.versions.get(self.row)
+        return [version.seq for version in versions[1:] if version.seq <= self.seq] if versions else []
+
+    @property
+    def release(self) -> events.Released | None:
+        """The release that is in force, if it left earlier meetings alone or was made by an import."""
+        return self.history.dated_release_at(self.row, self.seq)
+
+    @property
+    def is_undone(self) -> bool:
+        """Whether the undo of an import withdrew or dismissed it."""
+        return bool(self.ended_seq) and self.history.is_undone(self.row)
+
+    @property
+    def is_unsatisfiable(self) -> bool:
+        """Whether it was denied because no room of its term could serve it."""
+        return self.row in self.history.unsatisfiable
+
+    @property
+    def deadline_us(self) -> int:
+        """The log time by which its proposal must be answered."""
+        return self.history.deadline_us(self.row)
+
+    # -- rooms, by catalog position. A booking that has ended keeps its last `rooms` and `placements`.
+
+    @property
+    def proposed_rooms(self) -> RoomSelection:
+        return self.history.proposed_rooms(self.row)
+
+    @property
+    def rooms(self) -> RoomSelection:
+        if seqs := self.revision_seqs:
+            return RoomSelection(*selection_of(self.term.catalog_at(seqs[-1]), self.placements))
+        return self.proposed_rooms
+
+    @property
+    def placements(self) -> Placements:
+        return self.history.placements(self.row, self.seq)
+
+    @property
+    def past_placements(self) -> Placements:
+        """The meetings that keep their rooms although it was released."""
+        return self.history.past_placements(self.row, self.seq) if self.ended_seq else ()
+
+    def times_in(self, position: int) -> Times:
+        return self.history.placed_times(self.row, position, self.seq)
+
+    def dated_times(self, times: Times) -> DatedTimes:
+        return DatedTimes(times, self.hours, self.calendar)
+
+    def meetings_on(self, day: date) -> list[tuple[int, int, int]]:
+        """Return the room, start and end (in minutes) of each meeting that has a room on a date."""
+        hours, calendar, meetings = self.hours, self.calendar, []
+        for position, times, _ in self.past_placements if self.ended_seq else self.placements:
+            meetings += [(position, start, end) for start, end in times_on(times, hours, calendar, day)]
+        return meetings
+
+    def to_state(self) -> BookingState:
+        """Return the value that previews and `effect_between` work on."""
+        release = self.release
+        return BookingState(
+            faculty_id=self.faculty_id,
+            transaction_id=self.transaction_id,
+            program=self.program,
+            requirements=self.requirements,
+            placements=self.placements,
+            catalog=self.term.catalog_at(self.seq),
+            calendar=self.calendar,
+            released=Times.during(release.at if release else None) if self.ended_seq else NEVER,
+        )
+
+    # -- timeline
+
+    def step_at(self, seq: int) -> Step:
+        return Step(self.at(seq - 1), self.at(seq))
+
+    def timeline(self, *, with_term_changes: bool = False) -> list[Step]:
+        """Return a step for each event that concerned it, oldest first.
+
+        `with_term_changes` adds the later changes of its term's dates and room list.
+        """
+        seqs = {self.number, self.answered_seq, self.ended_seq, self.dismissed_seq, *self.revision_seqs}
+        for reinstatement in self.history.reinstatements.get(self.row, ()):
+            seqs.update((reinstatement.released_seq, reinstatement.seq))
+        if with_term_changes:
+            seqs.update(self.term.date_change_seqs, self.term.catalog_change_seqs)
+        return [self.step_at(seq) for seq in sorted(seqs) if self.number <= seq <= self.seq]
+
+
+class Step(NamedTuple):
+    """What an event did to a booking. If `before` is several events older, this is their net change."""
+
+    before: Booking
+    after: Booking
+
+    @property
+    def seq(self) -> int:
+        return self.after.seq
+
+    @property
+    def kind(self) -> str:
+        """The type of the event, such as `Confirmed`, `Corrected` or `TermClosed`, or DISMISSED."""
+        return DISMISSED if self.seq == self.after.dismissed_seq else self.after.history.event_type(self.seq)
+
+    @property
+    def ts_us(self) -> int:
+        return self.after.history.ts_us(self.seq)
+
+    @property
+    def actor(self) -> str:
+        """The key that caused the event, such as `operator:ana`."""
+        if summary := self.after.history.event_summary(self.seq):
+            return summary.actor
+        if self.kind in ("Released", "Reinstated"):
+            return self.after.history.release_record(self.after.row, self.seq).actor
+        return events.SYSTEM_ACTOR if self.kind == "Expired" else events.faculty_actor(self.after.faculty_id)
+
+    @property
+    def reason(self) -> str | None:
+        """The reason for a correction, release or reinstatement."""
+        if self.kind in ("Released", "Reinstated"):
+            return self.after.history.release_record(self.after.row, self.seq).reason
+        summary = self.after.history.event_summary(self.seq)
+        return None if summary is None else dict(summary.body).get("reason")
+
+    @property
+    def person(self) -> str | None:
+        return self.after.history.person(self.seq)
+
+    @property
+    def import_id(self) -> str | None:
+        # A faculty process accepts an import's proposal without an attribution.
+        attribution = self.after.history.attribution(self.after.number if self.kind == "Confirmed" else self.seq)
+        return attribution.import_id or None if attribution else None
+
+    @property
+    def moves(self) -> list[MoveRecord]:
+        """The room changes that a correction listed."""
+        moves, seq_of = self.after.history.moves, itemgetter(0)
+        first, end = bisect_left(moves, self.seq, key=seq_of), bisect_right(moves, self.seq, key=seq_of)
+        return [move for move in moves[first:end] if move.row == self.after.row]
+
+    def effect(self, today: date | None = None) -> BookingEffect:
+        """Return the meetings and values that changed. A booking has no meetings before its confirmation."""
+        before, after = (
+            booking.to_state() if booking.confirmed_seq else booking.to_state()._replace(released=ALWAYS)
+            for booking in self
+        )
+        return effect_between(before, after, today)

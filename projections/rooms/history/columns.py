@@ -1,0 +1,466 @@
+"""Internal: the storage of the request history. Code outside this package reads it through `Booking`.
+
+Each request is a row, an index into arrays such as `decided`. A million requests take 110 MB, a fifth of what one
+object per request would need. Values that many rows share, such as the requesting program, are interned.
+`TermRoomHistory` indexes the requests by room.
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
+from operator import itemgetter
+from typing import Any, Final
+
+from es.codec import GENESIS_HASH, HASH_BYTES, Plain
+from es.log.base import EMPTY, LogHead
+from projections.rooms import events
+from projections.rooms.directory.state import Directory
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.catalog import Catalog, CatalogRows
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.placements import Placement, Placements, initial_placements, remaining_after_release
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.transaction_ids import KEY_BYTES, request_id_key, request_id_of, transaction_id_of
+from projections.rooms.history.parameter_table import ParameterTable
+from projections.rooms.history.records import (
+    AllocationVersion,
+    InternedValues,
+    MoveRecord,
+    NonRequestEvent,
+    Reinstatement,
+    ReleaseRecord,
+    Requester,
+    RequestParameters,
+    TermRoomHistory,
+)
+from projections.rooms.policies.base import RoomSelection
+
+HELD: Final = "held"
+CONFIRMED: Final = "confirmed"
+DENIED: Final = "denied"
+REJECTED: Final = "rejected"
+EXPIRED: Final = "expired"
+RELEASED: Final = "released"
+CLOSED: Final = "closed"
+RESULTS: Final = (HELD, CONFIRMED, DENIED, REJECTED, EXPIRED, RELEASED, CLOSED)
+"""Request results. `RequestHistory.result` stores indexes into this tuple.
+
+held        the proposal awaits the faculty's answer
+confirmed   the faculty accepted the proposal
+denied      there were not enough rooms
+rejected    the faculty rejected the proposal
+expired     the faculty did not answer in time
+released    the rooms were released
+closed      the proposal or allocation ended when its term was closed
+"""
+
+NOTE: Final = 0
+KINDS: Final = ("", "Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
+"""Types of events that concern one request, indexed by `RequestHistory.kinds`. Any other event is stored as a
+`NonRequestEvent`.
+"""
+
+_COLUMNS: Final = (
+    "decided", "answered", "ended", "result", "asker", "wish", "_release_numbers", "_room_offsets", "_request_keys",
+    "kinds", "subjects", "_proposed_rooms", "_batch_first_seqs", "_batch_times_us", "_batch_hashes", "_attributed_seqs",
+    "_attribution_numbers",
+)  # fmt: skip
+_TABLES: Final = ("faculties", "programs", "_text_ids", "_term_names", "_last_sent_names")
+_INTERNED: Final[dict[str, Callable[..., Any]]] = {
+    "notes": NonRequestEvent,
+    "_releases": ReleaseRecord,
+    "attributions": Attribution,
+}
+"""The attributes that are copied into a snapshot without conversion."""
+
+
+class RequestColumns:
+    """The columns of `RequestHistory`, their snapshot, and the methods that read one row or event."""
+
+    def __init__(self) -> None:
+        self.seq = 0
+        """The sequence number of the last event applied."""
+        self.faculties: dict[int, str] = {}
+        self.programs: dict[tuple[int, int], str] = {}
+        """Registered program names by (faculty id, program id)."""
+        self.terms: dict[str, TermRoomHistory] = {}
+        """Terms by name, in opening order."""
+        self.directory = Directory()
+
+        # Columns with one entry per request, sorted by `decided`:
+        self.decided = array("I")
+        """The event that proposed rooms or denied the request."""
+        self.answered = array("I")
+        """The event that answered the proposal, or 0 while it is pending. For a denial, the Denied event."""
+        self.ended = array("I")
+        """The event that left the request without rooms, or 0 while it has rooms."""
+        self.result = bytearray()
+        """An index in RESULTS."""
+        self.asker = array("I")
+        """An index in `askers.values`; see `requester_of`."""
+        self.wish = array("I")
+        """An index in `wishes.values`; see `parameters_of`. An amendment changes it."""
+        self._release_numbers = array("I")
+        self._room_offsets = array("I")
+        self._request_keys = bytearray()
+        self._text_ids: dict[int, str] = {}
+
+        self.askers = InternedValues[Requester]()
+        self.wishes = ParameterTable()
+        self.notes = InternedValues[NonRequestEvent]()
+        self.kinds = bytearray()
+        """For each event, an index into KINDS."""
+        self.subjects = array("I")
+        """For each event, its request's row or, if it has no request, an index into `notes.values`."""
+        self.corrected: dict[int, set[int]] = {}
+        """The current room positions of each corrected request, by row."""
+        self.versions: dict[int, list[AllocationVersion]] = {}
+        """For each corrected or amended request, its state as proposed and after each correction, by row."""
+        self.moves: list[MoveRecord] = []
+        """The room changes made by corrections, in log order."""
+        self.dated_releases: dict[int, events.Released] = {}
+        """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
+        self.reinstatements: dict[int, list[Reinstatement]] = {}
+        """The releases that were reversed, by row.
+
+        Because of them, use `ending_seq_at` to ask about an earlier event.
+        """
+        self.unsatisfiable: set[int] = set()
+        """The rows of the denied requests that no room of their term could satisfy."""
+        self.dismissed: dict[int, int] = {}
+        """The event that dismissed a denied request, by row."""
+
+        self.attributions = InternedValues[Attribution]()
+        self._attributed_seqs = array("I")
+        self._attribution_numbers = array("I")
+        """For each event in `_attributed_seqs`, an index into `attributions.values`."""
+        self._releases = InternedValues[ReleaseRecord]()
+        self._proposed_rooms = array("H", (0, 0, 0))
+        """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
+
+        The first entry has no rooms and is shared by all denials.
+        """
+        self.epochs: list[tuple[int, int]] = []
+        """For each epoch, its first event (which names the primary) and its number."""
+        self._batch_first_seqs = array("I")
+        self._batch_times_us = array("Q")
+        self._batch_hashes = bytearray()
+        self._deadline_extensions = [(0, 0)]
+        """The events that extended all deadlines, each with the cumulative extension in µs."""
+        self._catalogs: dict[str, Catalog] = {}
+        self._term_names: dict[int, str] = {}
+        self._last_sent_names: dict[tuple[int, int], str] = {}
+        self._active_row_by_transaction: dict[tuple[int, str | bytes], int] = {}
+        self._rows_by_correction = defaultdict[int, set[int]](set)
+        """The requests that each correction moved, amended or dismissed. A snapshot omits this index."""
+
+    # -- snapshots
+
+    def to_plain(self) -> Plain:
+        """Return the state as plain data for a snapshot."""
+        later_fields = (
+            tuple(self.dated_releases.items()),
+            tuple(sorted(self.unsatisfiable)),
+            tuple(self.dismissed.items()),
+            tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
+        )
+        other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
+        return (
+            tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
+            tuple(tuple(getattr(self, name).items()) for name in _TABLES),
+            (tuple(self.askers.values), self.wishes.to_plain(), *other_values),
+            tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
+            tuple(term.to_plain() for term in self.terms.values()),
+            tuple(
+                (
+                    row,
+                    tuple(
+                        (seq, parameters_index, tuple(map(Placement.to_plain, rooms)))
+                        for seq, parameters_index, rooms in versions
+                    ),
+                )
+                for row, versions in self.versions.items()
+            ),
+            tuple(self.moves),
+            tuple(self.epochs),
+            tuple(self._deadline_extensions),
+            *([later_fields] if any(later_fields) or self.directory.is_active else ()),
+            *([self.directory.to_plain()] if self.directory.is_active else ()),
+        )
+
+    def restore(self, plain: Any) -> None:
+        """Restore the state from the output of `to_plain`."""
+        (
+            columns,
+            tables,
+            interned,
+            catalogs,
+            terms,
+            versions,
+            moves,
+            self.epochs,
+            self._deadline_extensions,
+            *later_fields,
+        ) = map(list, plain)
+        self._restore_added_fields(later_fields)
+        for name, data in zip(_COLUMNS, columns, strict=False):
+            column = getattr(self, name)
+            setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
+        for name, items in zip(_TABLES, tables, strict=True):
+            setattr(self, name, dict(items))
+        requesters, parameters, *other_values = interned
+        self.askers.restore(map(Requester._make, requesters))
+        for (name, factory), values in zip(_INTERNED.items(), other_values, strict=False):
+            getattr(self, name).restore(factory(*value) for value in values)
+        self._catalogs = {
+            catalog.catalog_id: catalog for catalog in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
+        }
+        self.terms = {
+            term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
+        }
+        self.wishes.restore(parameters, {name for name, term in self.terms.items() if term.closed_seq is not None})
+        self._restore_versions(versions)
+        self.moves = [MoveRecord(*move) for move in moves]
+        for row in (row for row, seq in enumerate(self.ended) if not seq):
+            self._active_row_by_transaction[self._transaction_key(row)] = row
+
+    def _restore_added_fields(self, later_fields: list[Any]) -> None:
+        # Each layout only appends to its lists, so what an earlier one lacks stays empty.
+        releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
+        self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
+        self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
+        self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
+        self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
+        for row, seq in dismissed:
+            self._rows_by_correction[seq].add(row)
+
+    def _restore_versions(self, versions: list[Any]) -> None:
+        for row, saved_versions in versions:
+            self.versions[row] = [
+                AllocationVersion(seq, parameters_index, tuple(map(Placement.from_plain, rooms)))
+                for seq, parameters_index, rooms in saved_versions
+            ]
+            self.corrected[row] = {placement.room for placement in self.versions[row][-1].placements}
+            for version in self.versions[row][1:]:
+                self._rows_by_correction[version.seq].add(row)
+
+    def _transaction_key(self, row: int) -> tuple[int, str | bytes]:
+        """Return the faculty id and request id of the request at this row index."""
+        request_id = self._text_ids.get(row) or bytes(self._request_keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
+        return self.requester_of(row).faculty_id, request_id
+
+    # -- rows
+
+    def row_of(self, decided_seq: int) -> int | None:
+        """Return the row index of the request that this event proposed rooms for or denied, or None."""
+        row = self.row_count_until(decided_seq) - 1
+        return row if row >= 0 and self.decided[row] == decided_seq else None
+
+    def row_count_until(self, seq: int) -> int:
+        """Return the number of requests decided up to event `seq`, which is also the row index of the next one."""
+        return bisect_right(self.decided, seq)
+
+    def rows_of_term(self, name: str) -> Iterator[int]:
+        """Yield the row indexes of a term's requests, without reading those made before or after it was open."""
+        if (term := self.terms.get(name)) is not None:
+            for row in range(self.row_count_until(term.opened_seq), self.row_count_until(term.closed_seq or self.seq)):
+                if self.term_of(row) == name:
+                    yield row
+
+    def rows_with_id(self, transaction_id: str) -> Iterator[int]:
+        """Yield the row indexes of all requests with this transaction id."""
+        key, offset = request_id_key(request_id_of(transaction_id)), -1
+        while (offset := self._request_keys.find(key, offset + 1)) >= 0:
+            if offset % KEY_BYTES == 0:
+                yield offset // KEY_BYTES
+
+    def rows_by_id(self, transaction_ids: Iterable[str]) -> dict[str, list[int]]:
+        """Return `rows_with_id` for many transaction ids, in one pass over the requests."""
+        keys = {transaction_id: request_id_key(request_id_of(transaction_id)) for transaction_id in transaction_ids}
+        rows_by_key: dict[bytes, list[int]] = {key: [] for key in keys.values()}
+        all_keys = bytes(self._request_keys) if keys else b""
+        for offset in range(0, len(all_keys), KEY_BYTES):
+            if (rows := rows_by_key.get(all_keys[offset : offset + KEY_BYTES])) is not None:
+                rows.append(offset // KEY_BYTES)
+        return {transaction_id: rows_by_key[key] for transaction_id, key in keys.items()}
+
+    def parameters_of(self, row: int) -> RequestParameters:
+        """Return what the request at this row index asks for, including all amendments."""
+        parameters: RequestParameters = self.wishes[self.wish[row]]
+        return parameters
+
+    def term_of(self, row: int) -> str:
+        """Return the name of a request's term. Unlike `parameters_of`, this does not decompress a closed term."""
+        return self.wishes.term_of(self.wish[row])
+
+    def cancelled_seq(self, row: int, at: int | None = None) -> int:
+        """Return the correction that cancelled all of a request's meetings, or 0 if it has any after event `at`."""
+        seq = 0
+        for version in self.versions.get(row, ()):
+            if at is None or version.seq <= at:
+                seq = (seq or version.seq) if (self.wishes[version.wish].fit or ANY).is_cancelled else 0
+        return seq
+
+    def result_of(self, row: int) -> str:
+        """Return a request's result as it is reported. A booking whose meetings were all cancelled is RELEASED."""
+        return RELEASED if self.cancelled_seq(row) else RESULTS[self.result[row]]
+
+    def parameters_at(self, row: int, seq: int) -> RequestParameters:
+        """Return what a request asked for after event `seq`. For any earlier event, that is the original request."""
+        version = self._version_at(row, seq) if row in self.versions else None
+        return self.wishes[self.wish[row] if version is None else version.wish]
+
+    def placements(self, row: int, seq: int) -> Placements:
+        """Return a request's placements after event `seq`, whether or not it has ended."""
+        version = self._version_at(row, seq)
+        return initial_placements(self.proposed_rooms(row), self.hours(row)) if version is None else version.placements
+
+    def past_placements(self, row: int, seq: int) -> Placements:
+        """Return the meetings that keep their rooms although the request was released, as of event `seq`."""
+        release = self.dated_release_at(row, seq)
+        if release is None or release.at is None:
+            return ()
+        return remaining_after_release(self.placements(row, seq), Times.during(release.at))
+
+    def ending_seq_at(self, row: int, seq: int) -> int:
+        """Return the event because of which a request had no rooms after event `seq`, or 0 if it had not ended."""
+        if row in self.reinstatements and (reinstatement := self._reinstatement_after(row, seq)):
+            return reinstatement.released_seq
+        return self.ended[row] if self.ended[row] <= seq else 0
+
+    def dated_release_at(self, row: int, seq: int) -> events.Released | None:
+        """Return the release that was in force after event `seq`, if it is one of `dated_releases`."""
+        if reinstatement := self._reinstatement_after(row, seq):
+            return reinstatement.dated_release
+        is_released = RESULTS[self.result[row]] == RELEASED and self.ended[row] <= seq
+        return self.dated_releases.get(row) if is_released else None
+
+    def _reinstatement_after(self, row: int, seq: int) -> Reinstatement | None:
+        """Return the later reversal of a release that was in force after event `seq`."""
+        reinstatements = self.reinstatements.get(row, ())
+        return next((later for later in reinstatements if later.released_seq <= seq < later.seq), None)
+
+    def placed_times(self, row: int, position: int, seq: int) -> Times:
+        """Return the times at which a request has the room at `position` after event `seq`."""
+        return next((placement.times for placement in self.placements(row, seq) if placement.room == position), NEVER)
+
+    def _version_at(self, row: int, seq: int) -> AllocationVersion | None:
+        versions = self.versions.get(row)
+        return None if versions is None else versions[max(bisect_right(versions, seq, key=itemgetter(0)) - 1, 0)]
+
+    def requester_of(self, row: int) -> Requester:
+        """Return the program that made a request."""
+        return self.askers.values[self.asker[row]]
+
+    def program_of(self, row: int) -> str:
+        """Return the registered name of the program that made a request."""
+        return self.programs[self.requester_of(row)[:2]]
+
+    def transaction_id(self, row: int) -> str:
+        """Return a request's transaction id as the client spelled it."""
+        return self._text_ids.get(row) or transaction_id_of(
+            bytes(self._request_keys[KEY_BYTES * row : KEY_BYTES * (row + 1)])
+        )
+
+    def transaction_ids(self, faculty_id: int | None = None) -> Iterator[str]:
+        """Yield the transaction id of every request, or of one faculty's requests."""
+        for row in range(len(self.decided)):
+            if faculty_id is None or self.requester_of(row).faculty_id == faculty_id:
+                yield self.transaction_id(row)
+
+    def proposed_rooms(self, row: int) -> RoomSelection:
+        """Return the rooms proposed to the request at index `row`, as indexes into its term's list of rooms.
+
+        The selection is empty if the request was denied.
+        """
+        offset, rooms = self._room_offsets[row], self._proposed_rooms
+        classrooms, labs, mobile_labs = rooms[offset : offset + 3]
+        positions = tuple(rooms[offset + 3 : offset + 3 + classrooms + labs + mobile_labs])
+        mobile_from = classrooms + labs
+        return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
+
+    def release_record(self, row: int, seq: int | None = None) -> ReleaseRecord:
+        """Return the actor and reason of a request's last release, or of its release or reinstatement `seq`."""
+        for reinstatement in self.reinstatements.get(row, ()):
+            if seq == reinstatement.released_seq:
+                return reinstatement.release
+            if seq == reinstatement.seq:
+                return ReleaseRecord(reinstatement.actor, reinstatement.reason)
+        return self._releases.values[self._release_numbers[row]]
+
+    def hours(self, row: int) -> Hours:
+        """Return a request's meeting times; empty for the whole week."""
+        requirements = self.parameters_of(row).fit
+        return () if requirements is None else requirements.times
+
+    # -- events
+
+    def event_type(self, seq: int) -> str:
+        return KINDS[self.kinds[seq - 1]] or self.notes.values[self.subjects[seq - 1]].type
+
+    def event_summary(self, seq: int) -> NonRequestEvent | None:
+        """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
+        return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
+
+    def attribution(self, seq: int) -> Attribution | None:
+        """Return who caused event `seq` and the import that it belongs to, or None if only its actor was logged."""
+        index = bisect_right(self._attributed_seqs, seq) - 1
+        if index < 0 or self._attributed_seqs[index] != seq:
+            return None
+        return self.attributions.values[self._attribution_numbers[index]]
+
+    def person(self, seq: int) -> str | None:
+        """Return the name of the person or token that caused an event, if it was recorded."""
+        attribution = self.attribution(seq)
+        return attribution.name or None if attribution else None
+
+    def is_undone(self, row: int) -> bool:
+        """Return whether the undo of an import withdrew or dismissed a request."""
+        attribution = self.attribution(self.dismissed.get(row) or self.ended[row])
+        return attribution is not None and bool(attribution.undone_import_id)
+
+    def attributed_events(self) -> Iterator[tuple[int, Attribution]]:
+        """Yield the sequence number and attribution of each event that has one, oldest first."""
+        attributions = map(self.attributions.values.__getitem__, self._attribution_numbers)
+        return zip(self._attributed_seqs, attributions, strict=True)
+
+    def rows_changed_after(self, seq: int) -> set[int]:
+        """Return the row indexes of the requests that have events after `seq`."""
+        return {row for kind, row in zip(self.kinds[seq:], self.subjects[seq:], strict=True) if kind}
+
+    # -- batches
+
+    def hash_of(self, seq: int) -> bytes:
+        """Return the hash of the batch that contains event `seq`, as it appears in receipts."""
+        end = HASH_BYTES * bisect_right(self._batch_first_seqs, seq)
+        return bytes(self._batch_hashes[end - HASH_BYTES : end]) or GENESIS_HASH
+
+    @property
+    def head(self) -> LogHead:
+        """The log position after the last batch applied."""
+        return (
+            LogHead(self.seq, self.epoch(self.seq), self.hash_of(self.seq), self.ts_us(self.seq)) if self.seq else EMPTY
+        )
+
+    def ts_us(self, seq: int) -> int:
+        """Return the log time of event `seq`."""
+        return self._batch_times_us[bisect_right(self._batch_first_seqs, seq) - 1]
+
+    def epoch(self, seq: int) -> int:
+        """Return the epoch of event `seq`."""
+        return self.epochs[bisect_right(self.epochs, seq, key=itemgetter(0)) - 1][1]
+
+    def deadline_us(self, row: int) -> int:
+        """Return the log time by which a proposal must be answered, including extensions for server outages."""
+        decided_seq, hold_us = self.decided[row], self.parameters_of(row).hold_ms * 1_000
+        extension_us = self._total_extension_us(self.answered[row] or self.seq) - self._total_extension_us(decided_seq)
+        return self.ts_us(decided_seq) + hold_us + extension_us
+
+    def _total_extension_us(self, seq: int) -> int:
+        """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""
+        return self._deadline_extensions[bisect_right(self._deadline_extensions, seq, key=itemgetter(0)) - 1][1]
