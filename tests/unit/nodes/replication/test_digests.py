@@ -148,8 +148,10 @@ def test_failed_digest_subprocess_is_logged_once_and_retried(primary: Primary, f
     [line] = lines
     assert line["event"] == NO_DIGEST
     assert why in line["why"]
-    primary.reach_point()
-    assert len(primary.await_child()) == 1
+    with capture_logs() as lines:
+        primary.reach_point()
+        assert len(primary.await_child()) == 1
+    assert [line["event"] for line in lines] == ["the state can be hashed again"]
 
 
 def test_a_failed_fork_does_not_stop_the_server(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -123,6 +123,15 @@ def test_following_the_log_widens_the_columns_for_a_longer_event_number(cluster)
     assert lines[-1].startswith("100000  ")
 
 
+def test_following_the_log_never_breaks_an_event_name(cluster):
+    event = {"seq": 1, "epoch": 1, "ts": 0, "actor": "server:a", "body": {}}
+    names = ["EpochStarted", "DirectoryActivated", "AnEventOfAnotherApplication", "Expired"]
+    with terminal(100) as lines:
+        print_events_as_they_arrive(cluster / "server-a", [[event | {"type": name}] for name in names])
+    types = [line.split()[2] for line in lines if " " in line]
+    assert types == ["type", *names[:2], "type", *names[2:]]
+
+
 def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events(tmp_path):
     assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
