@@ -18,6 +18,7 @@ from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, Con
 from nodes.config.file import has_no_settings, render_toml, unused_profile_warning
 from nodes.config.web_interfaces import web_interfaces
 from ops.cluster.machines.options import machine_option
+from ops.cluster.next_step import describe_next_step
 from ops.cluster.status_polling import urls_by_process_name
 from ops.config.application_lookup import initial_principals, listener_access_rules
 from ops.config.directory import (
@@ -28,9 +29,9 @@ from ops.config.directory import (
     lock_cluster_directory,
     prepare_cluster,
 )
-from ops.config.machines import machine_of_directory
+from ops.config.machines import list_machines, machine_of_directory
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import FILE_THERE, config_option, directory_option, load_configuration
+from ops.terminal.options import FILE_THERE, config_option, directory_option, load_configuration, pasteable_option
 from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, print_json, print_rows
 
 
@@ -107,6 +108,7 @@ def init(
         create_bundles(Path() if is_default else directory, hosts, nats_urls, nats_credentials, **options)
         return
 
+    cluster_flag = pasteable_option("--dir", directory)
     directory = directory.absolute()
     if only is not None:
         _init_server(directory, only)
@@ -123,6 +125,8 @@ def init(
             f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
             f"{format_count(len(config.faculties), 'faculty', 'faculties')}"
         )
+        if not systemd and len(list_machines(config)) == 1:
+            click.echo(describe_next_step(config, cluster_flag), err=True)
     if systemd:
         from ops.cluster.systemd_units import write_units
 

@@ -9,11 +9,12 @@ from typing import Any
 
 import click
 
-from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig
+from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig, ConfigError
 from nodes.config.file import unused_profile_warning
 from nodes.process import logs
-from ops.config.directory import config_path, load_running_config
-from ops.terminal.options import load_configuration, process_options
+from ops.config.directory import config_path, is_cluster_directory, load_running_config
+from ops.config.machines import list_machines
+from ops.terminal.options import format_cluster_flag, load_configuration, pasteable_option, process_options
 
 
 def initialize_process(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
@@ -22,10 +23,13 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
         from nodes.process.parent_death import die_with_parent
 
         die_with_parent(options["parent"])
+    directory = options["directory"].absolute()
+    if options["config_file"] is None and not is_cluster_directory(directory):
+        remedy = f"check --dir, or create one with `aulario init {pasteable_option('--dir', options['directory'])}`"
+        raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
     config = load_configuration(options["directory"], options["config_file"])
     log_file: Path | None = options["log_file"]
     logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
-    directory = options["directory"].absolute()
     is_under_up = (
         options["config_file"] is None and load_running_config(directory) is not None
     )  # `up` has warned already
@@ -34,6 +38,17 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
     ):
         logs.logger().warning(note)
     return config
+
+
+def _log_next_step(config: ClusterConfig, command: str, options: dict[str, Any]) -> None:
+    """Name the next command if a person started this process, and the whole cluster is on this machine."""
+    is_supervised = options["parent"] is not None or "NOTIFY_SOCKET" in os.environ
+    if is_supervised or len(list_machines(config)) > 1:
+        return
+    from ops.cluster.next_step import describe_next_step
+
+    cluster_flag = format_cluster_flag(options["directory"], options["config_file"])
+    logs.logger().info(describe_next_step(config, cluster_flag, starting=command))
 
 
 @click.command()
@@ -62,6 +77,7 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
         )
         logs.logger().warning(message, set_aside=str(backup_path) if backup_path else None)
 
+    _log_next_step(config, f"server {name}", options)
     if config.application == CHAT:
         from nodes.chat.process import run_server
 
@@ -98,6 +114,7 @@ def witness(rebuild: bool, **options: Any) -> None:
         message = "rebuilt from the servers' data" if is_rebuilt else "unchanged: no local server has a newer one"
         logs.logger().warning(f"register {message}", not_here=", ".join(absent) or "nobody")
 
+    _log_next_step(config, "witness", options)
     process.run(config)
 
 

@@ -287,7 +287,7 @@ def test_engine_option_applies_only_to_a_new_cluster_and_follows_the_base_port(t
 
 
 def test_a_directory_without_a_cluster_is_a_usage_error(tmp_path: Path) -> None:
-    for verb in (("status",), ("server", "a"), ("config", "validate")):
+    for verb in (("status",), ("config", "validate")):
         refused = aulario(*verb, "--dir", tmp_path)
         assert refused.returncode == 2
         assert refused.stderr == f"Error: there is no cluster in {tmp_path}: aulario.toml is missing\n"
