@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from datetime import date
+from datetime import date, timedelta
 from functools import cached_property
 from typing import Any, NamedTuple
 
@@ -19,6 +19,7 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     Hours,
     are_valid_hours,
+    is_weekly,
     meetings,
     sorted_hours,
 )
@@ -112,6 +113,8 @@ class BookingEditor:
                 self._require_time_for_each_meeting(selected, amendment)
         if amendment.dates:
             return self._to_backward_compatible_form(amendment, scope)
+        if self.series and self.meetings and amendment.weeks is None and not amendment.cancels:
+            self._require_achievable_times(amendment, scope)
         hours = amendment.hours or self.booking.requirements.hours
         is_series = has_several_meetings(Requirements(hours=hours, weeks=amendment.weeks or 0))
         return amendment._replace(skips_breaks=True) if is_series else amendment
@@ -122,6 +125,44 @@ class BookingEditor:
         new_hours = [start for start, _ in meetings(amendment.hours or ()) if start // SLOTS_A_DAY == weekday]
         if 0 < len(amendment.dates or new_hours) < len(selected):
             raise self.error("ambiguous", day=selected[0].day, count=len(selected))
+
+    def _require_achievable_times(self, amendment: Amendment, scope: CorrectionScope) -> None:
+        """Refuse new hours, or a new first or last day, that the servers would store without booking the meetings."""
+        old, calendar = self.booking.requirements, self.booking.calendar
+        times = Amendment(*self.key, hours=amendment.hours, first=amendment.first, last=amendment.last)
+        if calendar is None or not times.values or amendment.hours == ():
+            return
+        command = scope.apply_to_command(self.base, calendar, amends=True)._replace(amendments=(times,))
+        try:
+            new = self.requirements_after(command)
+        except InvalidCorrection:
+            return  # the servers refuse it
+        series = Series.of(new, calendar)
+        # A day that the booking has already is in effect, even if its weeks end earlier.
+        first = parse_date(times.first) if times.first and times.first != old.first else None
+        last = parse_date(times.last) if times.last and times.last != old.last else None
+        is_single = len(self.meetings) == 1 and not is_weekly(old.times)
+        if is_single and times.hours and scope.last and scope.first != scope.last:
+            last = scope.last  # "weekly until then" is meant, because there is no series to limit
+        if self._is_extension_incomplete(series, new.hours, first, last, scope.today):
+            raise self.error("single_date" if is_single else "fixed_dates")
+        if times.hours and times.hours != old.hours and series.meetings == self.meetings:
+            self.require_meetings(scope)
+
+    def _is_extension_incomplete(
+        self, new: Series, hours: Hours, first: date | None, last: date | None, today: date | None
+    ) -> bool:
+        """Return whether a series stops short of an earlier first day or a later last day."""
+        calendar, new_meetings, day = new.calendar, new.meetings or self.meetings, timedelta(days=1)
+        gaps = NEVER
+        if first is not None and first < self.meetings[0].day:
+            gaps |= calendar.days(first, new_meetings[0].day - day)
+        if last is not None and last > self.meetings[-1].day:
+            gaps |= calendar.days(new_meetings[-1].day + day, last)
+        if today is not None:
+            gaps &= calendar.days(today + day)
+        # Within the series' days, a gap is a cancellation.
+        return bool(requested_times(calendar, hours) & (gaps - new.days))
 
     def _to_backward_compatible_form(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
         """State a booking's single new date as hours and a week if possible, which older servers understand too."""

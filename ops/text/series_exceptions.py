@@ -21,6 +21,7 @@ def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Itera
     if not new.pattern or old.pattern == new.pattern or (before.hours == after.hours and not after.series):
         return
     yield from _earlier_exceptions_in_words(old, new, translate)
+    yield from _paused_days_in_words(old, new, translate)
     changed_days = [meeting.day for _, times in (*effect.removed, *effect.added) for meeting in times.occurrences()]
     for meeting in sorted(old.added & new.added):
         if min(changed_days) <= meeting.day <= max(changed_days):
@@ -47,6 +48,19 @@ def _earlier_exceptions_in_words(old: Series, new: Series, translate: Translatio
             yield phrase("stays_added", meeting=actual)
         elif successor != actual:
             yield phrase("stays_moved", meeting=actual, regular=successor)
+
+
+def _paused_days_in_words(old: Series, new: Series, translate: Translations) -> Iterator[str]:
+    """Describe the meetings that the new pattern puts within a cancelled range of days."""
+    if not old.paused | old.restored:
+        return
+    meetings, cancelled, restored = set(new.meetings), set(new.cancelled_meetings), set(new.restored_meetings)
+    changed = sorted(set(old.meetings) - set(old.irregular_meetings) - meetings)
+    for meeting, successor in old.match_meetings_to(new, changed).items():
+        if successor in restored and successor in meetings:
+            yield _exception_in_words("stays_restored", translate, meeting=successor)
+        elif successor is not None and successor in cancelled:
+            yield _exception_in_words("falls_in_pause", translate, meeting=meeting, regular=successor)
 
 
 def _dropped_room_moves_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:

@@ -362,3 +362,11 @@ def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_lo
         ("close-rooms", f"/aulas/corregir?periodo={term}&accion=cerrar&aula={term}-1"),
     ):
         check_look(browse(url, language="es"), name)
+
+
+def test_weekly_hours_for_a_single_date_are_refused_with_advice(book):
+    page = book("Draft", "Oct 20 10-12")
+    page.click("Edit the booking")
+    page.fill("#cuando", "Tue 10-12")
+    page.submit()
+    assert "cannot repeat; request a weekly series" in page.text("main")

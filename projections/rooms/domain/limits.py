@@ -40,7 +40,7 @@ ORIGIN_VALUES_MAX: Final = 32
 ORIGIN_BYTES_MAX: Final = 4_096
 """The same limits for the imported values that a request records."""
 
-SERIES_PARTS_MAX: Final = 8
+SERIES_PARTS_MAX: Final = 9
 SERIES_BYTES_MAX: Final = 32_768
 """The same limits for the stored form of a series, enough to cancel every meeting of the longest term."""
 

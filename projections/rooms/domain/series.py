@@ -6,7 +6,7 @@ stored schedule stays authoritative, so replay does not depend on this module. I
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
@@ -60,6 +60,7 @@ class Series:
     - `paused`: the days that were cancelled as a range, whatever the pattern becomes
     - `exceptions`: for a regular meeting, the date and time that it was moved to, or None if it was cancelled
     - `added`, `cancelled_dates`: the meetings that replace none, and those of them that were cancelled
+    - `restored`: the days that were taken out of `paused` for a restored meeting
     """
 
     calendar: TermCalendar
@@ -70,6 +71,7 @@ class Series:
     exceptions: Mapping[Occurrence, Occurrence | None] = field(default_factory=dict)
     added: frozenset[Occurrence] = frozenset()
     cancelled_dates: frozenset[Occurrence] = frozenset()
+    restored: Times = NEVER
 
     # -- Conversion
 
@@ -112,6 +114,7 @@ class Series:
             "patterns": map(span_text, self.pattern),
             "pauses": self._format_day_ranges(self.paused),
             "range": self._format_day_ranges(self.days),
+            "restored": self._format_day_ranges(self.restored),
             "skips_breaks": ["yes"] if self.skips_breaks else [],
         }
         texts = ((name, ";".join(items)) for name, items in parts.items())
@@ -159,6 +162,11 @@ class Series:
         }
         meetings = (paused | cancelled | self.cancelled_dates).difference(self.meetings)
         return sorted(meeting for meeting in meetings if self.meets_on(meeting.day))
+
+    @property
+    def restored_meetings(self) -> list[Occurrence]:
+        """The regular meetings that were restored within a pause."""
+        return self.occurrences(spans_overlapping(self.regular_spans, self.restored))
 
     @property
     def latest_hours(self) -> Hours:
@@ -218,14 +226,25 @@ class Series:
                 exceptions[successor] = actual
             elif actual is not None:
                 added.add(actual)
-        return replace(series, exceptions=exceptions, added=frozenset(added))._without_overlaps()
+        series = replace(series, exceptions=exceptions, added=frozenset(added))
+        return self._carry_restored_meetings_to(series)._without_overlaps()
+
+    def _carry_restored_meetings_to(self, new: Series) -> Series:
+        """Let each gap in a pause follow its restored meeting to the pattern of `new`."""
+        successors = self.match_meetings_to(new, self.restored_meetings).values()
+        new = replace(new, paused=self.paused | self.restored, restored=NEVER)
+        return new._without_pause_for(set(filter(None, successors)))
 
     def match_exceptions_to(self, new: Series) -> dict[Occurrence, Occurrence | None]:
         """Return the regular meeting of `new` that corresponds to each meeting with an exception, if there is one."""
+        return self.match_meetings_to(new, sorted(self.exceptions))
+
+    def match_meetings_to(self, new: Series, meetings: Sequence[Occurrence]) -> dict[Occurrence, Occurrence | None]:
+        """Return the meeting of the pattern of `new` that corresponds to each regular meeting, if there is one."""
         partners: dict[Occurrence, Occurrence] = {}
-        for week in {self._span_of(original)[2] for original in self.exceptions}:
+        for week in {self._span_of(meeting)[2] for meeting in meetings}:
             partners |= pair_meetings(self._meetings_in_week(self, week), self._meetings_in_week(new, week))
-        return {original: partners.get(original) for original in sorted(self.exceptions)}
+        return {meeting: partners.get(meeting) for meeting in meetings}
 
     def _meetings_in_week(self, series: Series, week: int) -> list[Occurrence]:
         meetings = self.occurrences((start, end, weeks & week) for start, end, weeks in series.pattern)
@@ -297,13 +316,15 @@ class Series:
             raise InvalidDates(f"{_meeting_text(original)} is not a cancelled or moved meeting of the series")
         if original in self.cancelled_dates and not is_moved:
             return replace(self, added=self.added | {original}, cancelled_dates=self.cancelled_dates - {original})
-        day = self.calendar.days(original.day, original.day)
-        # The day leaves its pause, so its other meetings must be cancelled one by one.
-        exceptions = dict.fromkeys(self.occurrences(spans_overlapping(self.pattern, self.paused & day))) | dict(
-            self.exceptions
-        )
-        del exceptions[original]
-        return replace(self, paused=self.paused - day, exceptions=exceptions)
+        exceptions = {key: actual for key, actual in self.exceptions.items() if key != original}
+        return replace(self, exceptions=exceptions)._without_pause_for({original})
+
+    def _without_pause_for(self, meetings: set[Occurrence]) -> Series:
+        """Take the days of some meetings out of their pause. Other meetings on those days are cancelled one by one."""
+        days = self.paused & all_day_times((meeting.day for meeting in meetings), self.calendar)
+        others = set(self.occurrences(spans_overlapping(self.pattern, days))) - meetings
+        exceptions = dict.fromkeys(sorted(others)) | dict(self.exceptions)
+        return replace(self, paused=self.paused - days, exceptions=exceptions, restored=self.restored | days)
 
     def as_dates(self) -> Series:
         """Return the same meetings as a booking for single dates."""
@@ -397,4 +418,5 @@ def _parse_series(texts: Mapping[str, str], calendar: TermCalendar) -> Series:
         exceptions=exceptions,
         added=frozenset(map(parse_meeting, items("added"))),
         cancelled_dates=frozenset(map(parse_meeting, items("cancelled_dates"))),
+        restored=parse_days("restored"),
     )

@@ -136,6 +136,7 @@ class Section:
     """What the weekly hours mean on every date, even outside `running`."""
     running: frozenset[date] = frozenset()
     paused: frozenset[date] = frozenset()
+    restored_days: frozenset[date] = frozenset()
     exceptions: dict[Meeting, Meeting | None] = field(default_factory=dict)
     added: frozenset[Meeting] = frozenset()
     cancelled_dates: frozenset[Meeting] = frozenset()
@@ -208,6 +209,7 @@ class Section:
             pattern=regular | weekly(self.hours, set(DAYS) - (running - paused)),
             running=running,
             paused=paused,
+            restored_days=frozenset(),
             exceptions={},
             added=frozenset(meetings) & listed,
             cancelled_dates=frozenset(),
@@ -238,10 +240,14 @@ class Section:
         if meeting in self.cancelled_dates and not self.exceptions.get(meeting):
             restored = replace(self, added=self.added | {meeting}, cancelled_dates=self.cancelled_dates - {meeting})
         else:
-            exceptions = dict.fromkeys(on_days(self.pattern, self.paused & {meeting.day})) | self.exceptions
-            del exceptions[meeting]
-            restored = replace(self, paused=self.paused - {meeting.day}, exceptions=exceptions)
+            exceptions = {key: actual for key, actual in self.exceptions.items() if key != meeting}
+            restored = replace(self, exceptions=exceptions)._unpausing({meeting})
         return restored._listed_unless_series(term)
+
+    def _unpausing(self, meetings):
+        days = self.paused & {meeting.day for meeting in meetings}
+        exceptions = dict.fromkeys(on_days(self.pattern, days) - meetings) | self.exceptions
+        return replace(self, paused=self.paused - days, restored_days=self.restored_days | days, exceptions=exceptions)
 
     def with_meetings(self, term, days, meetings=frozenset(), only=None):
         """Return a copy in which `meetings` replace the meetings on `days`, or `only` one of those.
@@ -280,18 +286,25 @@ class Section:
             listed_days = days & {meeting.day for meeting in self.planned}
             return self.with_meetings(term, days, weekly(hours, meeting_days & listed_days))
         pattern = on_days(self.pattern, set(DAYS) - days) | weekly(hours, days)
-        exceptions, added = {}, set(self.added)
-        for key, actual in self.exceptions.items():
+
+        def partner_of(key):
             week = {day for day in DAYS if term.week_of(day) == term.week_of(key.day)}
             old, new = (
                 {one for one in on_days(meetings, week) if one.day in self.running or one in self.exceptions}
                 for meetings in (self.pattern, pattern)
             )
-            if partner := pair(old, new).get(key):
+            return pair(old, new).get(key)
+
+        exceptions, added = {}, set(self.added)
+        for key, actual in self.exceptions.items():
+            if partner := partner_of(key):
                 exceptions[partner] = actual
             elif actual:
                 added.add(actual)
-        section = replace(self, pattern=pattern, exceptions=exceptions, added=frozenset(added))._without_overlaps()
+        restored = set(map(partner_of, on_days(self.regular, self.restored_days))) - {None}
+        section = replace(self, pattern=pattern, exceptions=exceptions, added=frozenset(added))
+        section = replace(section, paused=self.paused | self.restored_days, restored_days=frozenset())
+        section = section._unpausing(restored)._without_overlaps()
         if DAYS[-1] not in days:
             return section._listed_unless_series(term)
         return replace(section, hours=hours)._with_rule_for_breaks(term, days, self)

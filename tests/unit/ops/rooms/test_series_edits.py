@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 import pytest
 
 from ops.services.booking_editor import BookingEditor
 from ops.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.text.amendments import describe_times_by_pattern
-from projections.rooms.commands import NOT_FREE, Amendment
+from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -118,3 +120,60 @@ def test_a_change_of_weekday_is_not_described_as_two_meetings_a_week(campus):
 def test_name_features_and_details_cannot_be_limited_to_a_date(campus, values):
     with pytest.raises(InvalidCorrection, match="dated_details"):
         amend(campus, on(october(21)), seats=35, **values)
+
+
+def test_restored_meeting_follows_the_series_to_new_weekdays(campus):
+    apply(campus, release(campus, CorrectionScope(october(19), october(30), today=TODAY)))
+    apply(campus, editor(campus).restore_meeting(october(28)))
+    assert "restored meeting stays, now on Thursday, October 29" in apply(campus, amend(campus, hours=TU_TH))[-1]
+    assert late_october(campus) == [29]
+    apply(campus, amend(campus, hours=parse_meeting_times([*MO_WE, "TH 08:00-10:00"])))
+    assert late_october(campus) == [29], "the Wednesday is cancelled again"
+
+
+def test_meeting_that_a_new_weekday_puts_in_a_cancelled_range_is_named(campus):
+    apply(campus, release(campus, CorrectionScope(october(22), october(30), today=TODAY)))
+    dropped = apply(campus, amend(campus, hours=TU_TH))[-1]
+    assert "Wednesday, October 21" in dropped and "Thursday, October 22" in dropped and "dropped" in dropped
+
+
+ONE_DATE = {"weeks": ["8"]}
+LISTED_DATE = {"dates": (("2026-10-20", 600, 720),)}
+TUESDAY = parse_meeting_times(["TU 10:00-12:00"])
+
+
+@pytest.mark.parametrize(
+    ("times", "scope", "values", "code"),
+    [
+        (ONE_DATE, FROM_TODAY._replace(last=date(2026, 11, 20)), {"hours": TUESDAY}, "single_date"),
+        (ONE_DATE, FROM_TODAY, {"hours": TU_TH, "last": "2026-11-20"}, "single_date"),
+        (ONE_DATE, FROM_TODAY, {"last": "2026-11-20"}, "single_date"),
+        (LISTED_DATE, FROM_TODAY, {"last": "2026-11-20"}, "single_date"),
+        ({"weeks": ["6-9"]}, FROM_TODAY, {"last": "2026-11-20"}, "fixed_dates"),
+        ({"weeks": ["11-12"]}, FROM_TODAY, {"first": "2026-10-19"}, "fixed_dates"),
+        ({"last": "2026-10-09"}, FROM_TODAY, {"hours": TU_TH}, "no_meeting"),
+    ],
+)
+def test_times_that_the_booking_cannot_follow_are_refused(campus, times, scope, values, code):
+    campus.book("Seminar", "TU 10:00-12:00", **times)
+    with pytest.raises(InvalidCorrection, match=code):
+        BookingEditor(booking(campus, "Seminar"), campus.command()).build_amendment(scope, **values)
+
+
+@pytest.mark.parametrize(
+    ("times", "values"),
+    [
+        (ONE_DATE, {"hours": parse_meeting_times(["WE 10:00-12:00"])}),
+        ({"weeks": ["8", "12"]}, {"last": "2026-11-06"}),
+        ({"last": "2026-10-23"}, {"last": "2026-11-20"}),
+        ({"last": "2026-10-13"}, {"hours": parse_meeting_times(["MO 10:00-12:00"])}),
+    ],
+)
+def test_change_that_is_already_in_effect_is_accepted(campus, times, values):
+    campus.book("Seminar", "TU 10:00-12:00", **times)
+    states = [booking(campus, "Seminar").meetings]
+    for _ in range(2):
+        command = BookingEditor(booking(campus, "Seminar"), campus.command()).build_amendment(FROM_TODAY, **values)
+        assert isinstance(campus.do(command), TermChangeResult)
+        states.append(booking(campus, "Seminar").meetings)
+    assert states[0] != states[1] == states[2]

@@ -83,9 +83,14 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
             return render_form({name: translate("amend.outdated", value=current[name]) for name in outdated})
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
-            command = editor.build_amendment(
-                scope_from_form(form), **_parse_amendment_values(booking, new_name | edited, translate)
-            )
+            values, scope = _parse_amendment_values(booking, new_name | edited, translate), scope_from_form(form)
+            if values.get("hours") == booking.requirements.hours:
+                if _is_single_date(booking):  # the form showed the date, so weekly hours ask for a repetition
+                    raise editor.error("single_date")
+                del values["hours"]
+            if not values:
+                return RedirectResponse(url, 303)
+            command = editor.build_amendment(scope, **values)
             editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated
         except InvalidField as error:
             return render_form({error.name: error.message})
@@ -112,10 +117,14 @@ def _detail_fields(booking: Booking) -> dict[str, str]:
     return _USUAL_DETAILS | {f"detalle-{short_digest(name)}": name for name in others}
 
 
+def _is_single_date(booking: Booking) -> bool:
+    return bool(booking.requirements.weeks) and len(booking.dated_times(booking.meetings).occurrences()) == 1
+
+
 def _form_values(booking: Booking, translate: Translations) -> dict[str, str]:
     requirements, details = booking.requirements, dict(booking.requirements.details)
     times = hours_in_words(requirements.hours, translate)
-    if requirements.weeks and len(booking.dated_times(booking.meetings).occurrences()) == 1:
+    if _is_single_date(booking):
         times = requested_times_in_words(requirements.times, booking.calendar, translate)
     return {
         NAME: display_name(booking.program, requirements),
@@ -162,6 +171,6 @@ def _parse_amendment_values(booking: Booking, edited: Mapping[str, str], transla
         raise InvalidField(TIMES, times.problem)
     if times.dates:
         values["dates"] = times.dates
-    elif times.hours and times.hours != booking.requirements.hours:
+    elif times.hours:
         values["hours"] = times.hours
     return values
