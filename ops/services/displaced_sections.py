@@ -10,15 +10,15 @@ from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.placements import (
     Move,
-    Placements,
     apply_moves,
     meeting_periods,
+    times_in_room,
     unchanged_meetings,
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import all_day_times
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.room_uses import uses_in_other_terms
 
 
@@ -33,11 +33,10 @@ def moves_back_to_reopened_rooms(
     if corrections.query is None:
         return ()
     reopening = _Reopening(corrections, rooms)
-    return tuple(change for row in corrections.history.versions for change in reopening.changes_for_section(row))
-
-
-def _times_in_room(placements: Placements, room: int) -> Times:
-    return next((placement.times for placement in placements if placement.room == room), NEVER)
+    bookings = corrections.history.revised_bookings(corrections.base.term, corrections.seq)
+    # Sections compete for the reopened times, and the first that was displaced returns first.
+    bookings.sort(key=lambda booking: booking.revision_seqs[:1])
+    return tuple(change for booking in bookings for change in reopening.changes_for_section(booking))
 
 
 class _Reopening:
@@ -68,45 +67,38 @@ class _Reopening:
                 else:
                     ending_times[room] -= times
 
-    def changes_for_section(self, row: int) -> Iterator[Change | PlacementChange]:
-        history = self._history
-        seqs = [
-            version.seq for version in reversed(history.versions[row]) if version.seq in self._lifted_closures_by_seq
-        ]
-        if not seqs or history.ending_seq_at(row, self._seq):
+    def changes_for_section(self, booking: Booking) -> Iterator[Change | PlacementChange]:
+        seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
+        if not seqs or booking.ended_seq:
             return
-        key, all_times = (
-            (history.requester_of(row).faculty_id, history.transaction_id(row)),
-            Times.of(history.hours(row)),
-        )
-        for room, destination, times, _ in self._build_moves_to_former_rooms(row, seqs):
+        for room, destination, times, _ in self._build_moves_to_former_rooms(booking, seqs):
             assert destination is not None, "a section returns to a room"
-            change = PlacementChange(*key, "" if room is None else self._room_ids[room], self._room_ids[destination])
-            if times == all_times:
+            old_room = "" if room is None else self._room_ids[room]
+            change = PlacementChange(*booking.key, old_room, self._room_ids[destination])
+            if times == Times.of(booking.hours):
                 yield change.as_simple_change()
             else:
-                periods = meeting_periods(history.hours(row), times)
+                periods = meeting_periods(booking.hours, times)
                 yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)
 
-    def _build_moves_to_former_rooms(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
-        history = self._history
-        remaining_placements = history.placements(row, self._seq)
+    def _build_moves_to_former_rooms(self, booking: Booking, closing_seqs: Sequence[int]) -> Iterator[Move]:
+        remaining_placements = booking.placements
         for seq in closing_seqs:
-            old_placements, new_placements = history.placements(row, seq - 1), history.placements(row, seq)
+            old_placements, new_placements = booking.at(seq - 1).placements, booking.at(seq).placements
             for room, old_times, as_lab in old_placements:
                 lost_times = self._still_suitable_times(
-                    row, seq, room, old_times - _times_in_room(new_placements, room)
+                    booking, seq, room, old_times - times_in_room(new_placements, room)
                 )
-                times = self._recoverable_times(row, seq, room, lost_times)
+                times = self._recoverable_times(booking, seq, room, lost_times)
                 moves = []
                 for other in remaining_placements:
                     if other.as_lab == as_lab and (
-                        common_times := (other.times - _times_in_room(old_placements, other.room)) & times
+                        common_times := (other.times - times_in_room(old_placements, other.room)) & times
                     ):
                         moves.append(Move(other.room, room, common_times))
                         times -= common_times
                 gained_times = union(
-                    placement.times - _times_in_room(old_placements, placement.room)
+                    placement.times - times_in_room(old_placements, placement.room)
                     for placement in new_placements
                     if placement.as_lab == as_lab
                 )
@@ -118,9 +110,9 @@ class _Reopening:
                 self._mark_occupied(self._room_ids[room], union(move.times for move in moves))
                 yield from moves
 
-    def _still_suitable_times(self, row: int, seq: int, room: int, times: Times) -> Times:
+    def _still_suitable_times(self, booking: Booking, seq: int, room: int, times: Times) -> Times:
         """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
-        old_requirements, now = (self._history.parameters_at(row, moment).fit or ANY for moment in (seq, self._seq))
+        old_requirements, now = booking.at(seq).requirements, booking.requirements
         times &= unchanged_meetings(old_requirements.times, now.times)
         seats, calendar = self._rooms[room].seats, self._correction_builder.calendar
 
@@ -134,9 +126,9 @@ class _Reopening:
             (day for day in days if has_outgrown(old_requirements.seats_on(day), now.seats_on(day))), calendar
         )
 
-    def _recoverable_times(self, row: int, seq: int, room: int, lost_times: Times) -> Times:
+    def _recoverable_times(self, booking: Booking, seq: int, room: int, lost_times: Times) -> Times:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
-        hours, parts = self._history.hours(row), self._correction_builder.parts_of(self._room_ids[room])
+        hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
         lifted_times = union(self._lifted_closures_by_seq[seq].get(part, NEVER) for part in parts)
         taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
         blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
@@ -145,11 +137,8 @@ class _Reopening:
         if not times:
             return NEVER
         # A closure from today also moves the earlier days of a section that has no meeting times or has not met yet.
-        scope, requirements = (
-            self._correction_builder.date_scope,
-            self._history.parameters_at(row, self._seq).fit or ANY,
-        )
-        earlier_days = scope.for_request(requirements, self._correction_builder.calendar).times - scope.times
+        scope = self._correction_builder.date_scope
+        earlier_days = scope.for_request(booking.requirements, self._correction_builder.calendar).times - scope.times
         return times | (available_times & earlier_days)
 
     def _mark_occupied(self, room: str, times: Times) -> None:

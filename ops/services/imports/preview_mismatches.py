@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from nodes.rooms.wire.schema import Res
-from ops.text.import_plans import section_name
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import ANY
@@ -45,11 +44,9 @@ def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> M
     request, previewed_result, actual_result, planned_room_id = mismatch
     if actual_result.status not in (ACCEPTED, DENIED):
         return MismatchCause("refused", detail=actual_result.reason or actual_result.status)
-    rows = history.rows_with_id(request.transaction_id)
-    row = next((row for row in rows if history.requester_of(row).faculty_id == request.faculty_id), None)
-    if row is None:
+    if not (bookings := history.bookings_with_id(request.transaction_id, request.faculty_id)):
         return MismatchCause("changed")
-    seq, term, requirements = history.decided[row], history.terms[history.term_of(row)], request.fit or ANY
+    seq, term, requirements = bookings[0].number, bookings[0].term, request.fit or ANY
     catalog = term.catalog_at(seq)
     closed_rooms = term.closed_rooms_during(seq - 1, requirements.times)
     for room_id in (*previewed_result.classrooms, *previewed_result.labs, *previewed_result.mobile):
@@ -61,14 +58,10 @@ def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> M
         single_rooms = catalog.rooms[position].parts or (room_id,)
         for holder in history.room_occupants(term, seq - 1, single_rooms):
             if history.is_occupying(holder, seq - 1, requirements.times):
-                occupant = section_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
-                return MismatchCause("taken", room_id, occupant)
+                return MismatchCause("taken", room_id, history.booking(holder.row).name)
     allowed_rooms = catalog.every & catalog.rooms_open_to(request.faculty_id)
-    room = (
-        planned_room_id
-        if previewed_result.status == ACCEPTED and history.parameters_of(row).policy != PLANNED
-        else None
-    )
+    is_unplanned = previewed_result.status == ACCEPTED and bookings[0].parameters.policy != PLANNED
+    room = planned_room_id if is_unplanned else None
     if room is not None and planned_room(catalog, allowed_rooms, request.classrooms, request.labs, requirements, room):
         return MismatchCause("ignored", room)
     return MismatchCause("changed")

@@ -52,24 +52,21 @@ class TermRequests:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
-        for row in range(history.row_count_until(history.seq)):
-            if (original := history.parameters_at(row, 0)).term == term:
-                requester, requirements = history.requester_of(row), history.parameters_of(row).fit or ANY
-                section = query.section(history.decided[row])
-                request = TermRequest(
-                    number=history.decided[row],
-                    faculty_id=requester.faculty_id,
-                    counts=(original.classrooms, original.labs),
-                    original=original.fit or ANY,
-                    current=requirements,
-                    result=history.result_of(row),
-                    section=section and section.from_day(today),
-                    origin=Origin.from_stored(requirements.origin),
-                )
-                programs = requester.program, history.program_of(row)
-                names = (section_name(program, requirements.group) for program in programs)
-                for name in {*map(name_key, (*names, *requirements.further_names))}:
-                    self._requests_by_name[name].append(request)
+        for booking in history.bookings(term):
+            requirements, section = booking.requirements, query.section(booking.number)
+            request = TermRequest(
+                number=booking.number,
+                faculty_id=booking.faculty_id,
+                counts=(booking.parameters.classrooms, booking.parameters.labs),
+                original=booking.at(0).requirements,
+                current=requirements,
+                result=booking.reported_state,
+                section=section and section.from_day(today),
+                origin=booking.origin,
+            )
+            names = (section_name(program, requirements.group) for program in (booking.sent_program, booking.program))
+            for name in {*map(name_key, (*names, *requirements.further_names))}:
+                self._requests_by_name[name].append(request)
 
     @property
     def has_names_across_faculties(self) -> bool:

@@ -53,6 +53,10 @@ def initial_placements(rooms: Selection, hours: Hours) -> Placements:
     return tuple(Placement(room, times, room not in classrooms) for room in sorted(classrooms + labs + mobile_labs))
 
 
+def times_in_room(placements: Placements, room: int) -> Times:
+    return next((placement.times for placement in placements if placement.room == room), NEVER)
+
+
 def selection_of(catalog: Catalog, placements: Iterable[Placement]) -> Selection:
     """Return every room of the placements, by purpose."""
     classrooms: list[int] = []

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
 from datetime import date
-from operator import itemgetter
 from typing import Final, NamedTuple
 
 from projections.rooms import events
@@ -57,6 +55,11 @@ class Booking:
         return self.history.transaction_id(self.row)
 
     @property
+    def key(self) -> tuple[int, str]:
+        """The faculty id and transaction id, by which commands name it."""
+        return self.faculty_id, self.transaction_id
+
+    @property
     def faculty(self) -> str:
         return self.history.faculties[self.faculty_id]
 
@@ -69,6 +72,11 @@ class Booking:
     def name(self) -> str:
         """The displayed name, which all text for people uses."""
         return display_name(self.program, self.requirements)
+
+    @property
+    def full_name(self) -> str:
+        """The displayed name, followed by those of cross-listed sections."""
+        return " / ".join((self.name, *self.requirements.also))
 
     @property
     def registered_names(self) -> tuple[str, ...]:
@@ -281,9 +289,7 @@ class Step(NamedTuple):
     @property
     def moves(self) -> list[MoveRecord]:
         """The room changes that a correction listed."""
-        moves, seq_of = self.after.history.moves, itemgetter(0)
-        first, end = bisect_left(moves, self.seq, key=seq_of), bisect_right(moves, self.seq, key=seq_of)
-        return [move for move in moves[first:end] if move.row == self.after.row]
+        return [move for move in self.after.history.moves_at(self.seq) if move.row == self.after.row]
 
     def effect(self, today: date | None = None) -> BookingEffect:
         """Return the meetings and values that changed. A booking has no meetings before its confirmation."""

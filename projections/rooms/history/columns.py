@@ -8,7 +8,7 @@ object per request would need. Values that many rows share, such as the requesti
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
@@ -22,8 +22,14 @@ from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.periods import NEVER, Times
-from projections.rooms.domain.placements import Placement, Placements, initial_placements, remaining_after_release
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.placements import (
+    Placement,
+    Placements,
+    initial_placements,
+    remaining_after_release,
+    times_in_room,
+)
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import KEY_BYTES, request_id_key, request_id_of, transaction_id_of
 from projections.rooms.history.parameter_table import ParameterTable
@@ -347,7 +353,7 @@ class RequestColumns:
 
     def placed_times(self, row: int, position: int, seq: int) -> Times:
         """Return the times at which a request has the room at `position` after event `seq`."""
-        return next((placement.times for placement in self.placements(row, seq) if placement.room == position), NEVER)
+        return times_in_room(self.placements(row, seq), position)
 
     def _version_at(self, row: int, seq: int) -> AllocationVersion | None:
         versions = self.versions.get(row)
@@ -407,6 +413,11 @@ class RequestColumns:
         """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
         return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
 
+    def moves_at(self, seq: int) -> list[MoveRecord]:
+        """Return the room changes of correction `seq`, in the order in which it listed them."""
+        first = bisect_left(self.moves, seq, key=itemgetter(0))
+        return self.moves[first : bisect_right(self.moves, seq, key=itemgetter(0))]
+
     def attribution(self, seq: int) -> Attribution | None:
         """Return who caused event `seq` and the import that it belongs to, or None if only its actor was logged."""
         index = bisect_right(self._attributed_seqs, seq) - 1
@@ -418,6 +429,10 @@ class RequestColumns:
         """Return the name of the person or token that caused an event, if it was recorded."""
         attribution = self.attribution(seq)
         return attribution.name or None if attribution else None
+
+    @property
+    def people(self) -> set[str]:
+        return {attribution.name for attribution in self.attributions.values if attribution.name}
 
     def is_undone(self, row: int) -> bool:
         """Return whether the undo of an import withdrew or dismissed a request."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import compress
 from operator import itemgetter
 
 from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, hours_overlap
@@ -11,7 +12,7 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, requested_times, times_within_term
 from projections.rooms.history.booking import Booking, Step
-from projections.rooms.history.columns import RESULTS, RequestColumns
+from projections.rooms.history.columns import KINDS, NOTE, RESULTS, RequestColumns
 from projections.rooms.history.records import (
     OccupiedRoom,
     RoomReassignment,
@@ -32,6 +33,11 @@ class HistoryLookups(RequestColumns):
             raise KeyError(number)
         return self.booking(row, at)
 
+    def find_booking(self, number: int | None) -> Booking | None:
+        """Like `booking_by_number`, but return None if there is no such booking."""
+        row = None if number is None else self.row_of(number)
+        return None if row is None else self.booking(row)
+
     def bookings_with_id(self, transaction_id: str, faculty_id: int | None = None) -> list[Booking]:
         """Return the bookings with a transaction id, oldest first. Other faculties and later terms may reuse it."""
         bookings = map(self.booking, self.rows_with_id(transaction_id))
@@ -39,9 +45,13 @@ class HistoryLookups(RequestColumns):
 
     def bookings(self, term: str, states: Collection[str] = RESULTS, after: int = 0) -> Iterator[Booking]:
         """Yield a term's bookings that are now in one of `states` and have a number above `after`, oldest first."""
-        codes = set(map(RESULTS.index, states))
-        for row in self.rows_of_term(term):
-            if self.result[row] in codes and self.decided[row] > after:
+        if (term_history := self.terms.get(term)) is None:
+            return
+        first = self.row_count_until(max(term_history.opened_seq, after))
+        end = self.row_count_until(term_history.closed_seq or self.seq)
+        is_wanted = self.result[first:end].translate(bytes(state in states for state in RESULTS).ljust(256, b"\0"))
+        for row in compress(range(first, end), is_wanted):
+            if self.term_of(row) == term:
                 yield Booking(self, row, self.seq)
 
     def bookings_in_rooms(
@@ -72,6 +82,21 @@ class HistoryLookups(RequestColumns):
         """Return the step of each booking that event `seq` names. An event of a whole term names none."""
         rows = [self.subjects[seq - 1]] if self.kinds[seq - 1] else sorted(self._rows_by_correction.get(seq, ()))
         return [self.booking(row).step_at(seq) for row in rows]
+
+    def event_seqs(
+        self, last: int | None = None, types: Collection[str] | None = None, faculty_ids: Collection[int] | None = None
+    ) -> Iterator[int]:
+        """Yield the events up to `last`, newest first, optionally only of these types and these faculties' requests."""
+        # Requests cause nearly all events, so skipping them by kind is what makes a search for other types fast.
+        is_wanted_kind = [types is None or name in types for name in KINDS]
+        is_wanted_kind[NOTE] = faculty_ids is None
+        is_wanted = self.kinds[:last].translate(bytes(is_wanted_kind).ljust(256, b"\0"))
+        index = len(is_wanted)
+        while (index := is_wanted.rfind(1, 0, index)) >= 0:
+            if faculty_ids is not None and self.requester_of(self.subjects[index]).faculty_id not in faculty_ids:
+                continue
+            if types is None or self.event_type(index + 1) in types:
+                yield index + 1
 
     # -- occupants
 

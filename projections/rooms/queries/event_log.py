@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import islice, takewhile
 from typing import Any, NamedTuple
 
-from projections.rooms.domain.requirements import display_name
-from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
-from projections.rooms.history.store import KINDS, NOTE, RequestHistory
+from projections.rooms.history.store import RequestHistory
 
 
 class LogEvent(NamedTuple):
     """An event as shown in the list.
 
     `request` is the number of the request that the event belongs to. For other events it is None, and `body` holds the
-    event's fields by name (`RequestHistory.notes`).
+    event's fields by name (`RequestHistory.event_summary`).
     """
 
     seq: int
@@ -49,8 +47,8 @@ class EventLogReader:
         event_position = seq, history.epoch(seq), history.ts_us(seq)
         if note := history.event_summary(seq):
             return LogEvent(*event_position, note.type, note.actor, None, dict(note.body))
-        kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
-        return LogEvent(*event_position, kind, self._actor(kind, row, seq), history.decided[row], {})
+        [step] = history.steps_at(seq)
+        return LogEvent(*event_position, step.kind, step.actor, step.after.number, {})
 
     def events(
         self,
@@ -67,8 +65,8 @@ class EventLogReader:
         `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `matches` by any test of
         the sequence number. `before` and `after` are exclusive limits for the sequence number.
         """
-        last_seq = self._history.seq if before is None else min(before - 1, self._history.seq)
-        seqs = self._matching_seqs(range(last_seq, after, -1), types, faculty_ids)
+        seqs = self._history.event_seqs(None if before is None else max(before - 1, 0), types, faculty_ids)
+        seqs = takewhile(lambda seq: seq > after, seqs)
         if matches is not None:
             seqs = filter(matches, seqs)
         return [event for seq in islice(seqs, limit) if (event := self.event(seq)) is not None]
@@ -78,20 +76,14 @@ class EventLogReader:
 
         The new room is None if the old one was released. The old room is empty if the section had none.
         """
-        history = self._history
-        for _, row, room, destination in (move for move in history.moves if move.seq == seq):
-            parameters, program = history.parameters_of(row), history.program_of(row)
-            ids = history.terms[parameters.term].catalog.ids
-            yield (
-                display_name(program, parameters.fit),
-                "" if room is None else ids[room],
-                None if destination is None else ids[destination],
-            )
+        for _, row, room, destination in self._history.moves_at(seq):
+            booking = self._history.booking(row)
+            ids = booking.term.catalog.ids
+            yield booking.name, "" if room is None else ids[room], None if destination is None else ids[destination]
 
     def moved_requests(self, seq: int) -> Collection[int]:
         """Return the numbers of the requests whose rooms a correction changed, without duplicates."""
-        history = self._history
-        return dict.fromkeys(history.decided[move.row] for move in history.moves if move.seq == seq).keys()
+        return dict.fromkeys(self._history.booking(move.row).number for move in self._history.moves_at(seq)).keys()
 
     def current_primary(self) -> Leader | None:
         """Return the primary as of the latest event.
@@ -105,31 +97,3 @@ class EventLogReader:
             if epoch_fields.get("cause") not in ("shrink", "grow"):
                 return Leader(str(epoch_fields.get("primary")), epoch, history.ts_us(seq))
         return None
-
-    def _matching_seqs(
-        self, seqs: range, types: Collection[str] | None, faculty_ids: Collection[int] | None
-    ) -> Iterator[int]:
-        history = self._history
-        kinds = {kind for kind, name in enumerate(KINDS) if kind != NOTE and (types is None or name in types)}
-        notes, requesters = history.notes.values, history.askers.values
-        for seq in seqs:
-            kind, subject = history.kinds[seq - 1], history.subjects[seq - 1]
-            if kind == NOTE:
-                if faculty_ids is None and (types is None or notes[subject].type in types):
-                    yield seq
-            elif kind in kinds and (
-                faculty_ids is None or requesters[history.asker[subject]].faculty_id in faculty_ids
-            ):
-                yield seq
-
-    def _actor(self, event_type: str, row: int, seq: int) -> str:
-        """Return the actor of a request's event.
-
-        This is its faculty (requirement A18), except for expirations, releases and reinstatements.
-        """
-        history = self._history
-        if event_type == "Expired":
-            return SYSTEM_ACTOR
-        if event_type in ("Released", "Reinstated"):
-            return history.release_record(row, seq).actor
-        return faculty_actor(history.requester_of(row).faculty_id)

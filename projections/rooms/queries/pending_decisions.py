@@ -7,18 +7,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date
 from functools import cache
+from itertools import chain
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import times_by_enrollment
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RESULTS, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
@@ -32,9 +33,6 @@ CLOSED_ROOM: Final = "closed_room"
 COLLISION: Final = "room_in_other_term"
 """Older releases could give one room to two terms at once."""
 KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION)
-
-_DENIED: Final = RESULTS.index(DENIED)
-_GRANTED_RESULTS: Final = (RESULTS.index(CONFIRMED), RESULTS.index(RELEASED))
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""
@@ -99,7 +97,7 @@ def pending_decisions(
         return PendingDecisions()
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
-    candidates = [_build_denied_section(history, row, availability) for row in open_denials(history, term)]
+    candidates = [_build_denied_section(history.booking(row)) for row in open_denials(history, term)]
     candidates += [_build_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
     candidates += _cross_term_collisions(history, term)
     candidates += [
@@ -133,7 +131,7 @@ def _choose_free_rooms(
     history: RequestHistory, section: PendingSection, catalog: Catalog, free_mask: int
 ) -> tuple[str, ...]:
     """Return the rooms that a section would get among the free ones, or none."""
-    parameters = history.parameters_of(history.row_count_until(section.request) - 1)
+    parameters = history.booking_by_number(section.request).parameters
     free_mask &= catalog.rooms_open_to(section.faculty_id)
     selection = best_fit(catalog, free_mask, parameters.classrooms, parameters.labs, False, section.fit)
     return tuple(catalog.ids[position] for positions in selection or () for position in positions)
@@ -154,98 +152,80 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     A request replaces an earlier one of the same section, also at other hours, if it was confirmed or denied in turn.
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
-    denials = defaultdict[tuple[int, str, int, bool], list[int]](list)
+    denials = defaultdict[tuple[int, str, int, bool], list[Booking]](list)
     replaced_seqs = set[int]()
-    for row in _rows_that_may_replace_denials(history, term):
-        result, parameters = history.result[row], history.parameters_at(row, 0)
-        if (result != _DENIED and result not in _GRANTED_RESULTS) or history.is_undone(row):
+    for booking in _requests_that_may_replace_denials(history, term):
+        if booking.is_undone:
             continue
-        requirements, faculty_id = parameters.fit or ANY, history.requester_of(row).faculty_id
-        if origin := Origin.from_stored(requirements.origin):
+        original = booking.at(0)
+        requirements = original.requirements
+        if origin := original.origin:
             replaced_seqs.update(origin.replaces)
         # A later request for a list of dates leaves out those that are over, so only the last week counts.
         weeks = requirements.weeks
         if weeks and requirements.dates and not requirements.origin:
             weeks = 1 << (weeks.bit_length() - 1)
-        keys = [
-            (faculty_id, fold_for_search(name), weeks, parameters.classrooms > 0) for name in names_of_row(history, row)
-        ]
+        has_classrooms = original.parameters.classrooms > 0
+        keys = [(booking.faculty_id, fold_for_search(name), weeks, has_classrooms) for name in booking.registered_names]
         for key in denials.keys() & keys:
-            replaced_denials = _replaced_denials(history, denials[key], row)
+            replaced_denials = _replaced_denials(denials[key], original)
             denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
-        if result == _DENIED:
-            denials[keys[0]].append(row)
-    open_rows = (row for rows in denials.values() for row in rows if row not in history.dismissed)
-    return [row for row in open_rows if history.decided[row] not in replaced_seqs]
+        if booking.state == DENIED:
+            denials[keys[0]].append(booking)
+    remaining = chain.from_iterable(denials.values())
+    return [denial.row for denial in remaining if not denial.dismissed_seq and denial.number not in replaced_seqs]
 
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program and section, followed by the names of cross-listed sections."""
-    requirements = history.parameters_at(row, 0).fit or ANY
-    return section_name(history.program_of(row), requirements.group), *requirements.also
+    return history.booking(row).registered_names
 
 
-def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int) -> Sequence[int]:
+def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[Booking]:
     """Return those of a section's denials that a request replaces: the ones at its times, or else the latest one.
 
     An import can request each meeting of a section separately, and those requests do not replace each other. If it
     recorded an origin, that names the requests at other times that it replaces.
     """
-    times = {
-        request_row: Times.of((history.parameters_at(request_row, 0).fit or ANY).times)
-        for request_row in (*denials, row)
-    }
-    overlapping_denials = [denial for denial in denials if times[denial].overlaps(times[row])]
-    if (history.parameters_at(row, 0).fit or ANY).origin:
+    overlapping_denials = [denial for denial in denials if Times.of(denial.hours).overlaps(Times.of(request.hours))]
+    if overlapping_denials or request.requirements.origin:
         return overlapping_denials
-    return (
-        overlapping_denials or [denial for denial in denials if not _were_imported_together(history, denial, row)][-1:]
-    )
+    return [denial for denial in denials if not _were_imported_together(denial, request)][-1:]
 
 
-def _were_imported_together(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
+def _were_imported_together(earlier: Booking, later: Booking) -> bool:
     """Estimate whether two requests without an origin were imported together."""
-    gap_us = history.ts_us(history.decided[later_row]) - history.ts_us(history.decided[earlier_row])
-    ids = map(history.transaction_id, (earlier_row, later_row))
-    return gap_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))
+    gap_us = later.history.ts_us(later.number) - earlier.history.ts_us(earlier.number)
+    return gap_us < _IMPORT_US and all(_IMPORTED_ID.fullmatch(each.transaction_id) for each in (earlier, later))
 
 
-def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[int]:
-    """Yield a term's rows from its first denial on, if their program's name lets them replace a denial."""
-    first_denial = history.result.find(_DENIED, history.row_count_until(history.terms[term].opened_seq))
-    if first_denial < 0:
-        return iter(())
-    rows = [row for row in history.rows_of_term(term) if row >= first_denial]
-    denied_names = {fold_for_search(names_of_row(history, row)[0]) for row in rows if history.result[row] == _DENIED}
+def _requests_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[Booking]:
+    """Yield a term's requests from its first denial on, if their program's name lets them replace a denial."""
+    if not (denials := list(history.bookings(term, [DENIED]))):
+        return
+    denied_names = {fold_for_search(denial.registered_names[0]) for denial in denials}
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
-    programs = {key for key, name in history.programs.items() if fold_for_search(name) in prefixes}
-    requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in programs}
-    requester_by_row, parameters, parameter_indexes = history.asker, history.wishes.values, history.wish
-    return (
-        row
-        for row in rows
-        if requester_by_row[row] in requester_indexes or (parameters[parameter_indexes[row]].fit or ANY).also
-    )
+    programs = {name for name in history.programs.values() if fold_for_search(name) in prefixes}
+    for booking in history.bookings(term, (DENIED, CONFIRMED, RELEASED), after=denials[0].number - 1):
+        if booking.program in programs or booking.requirements.also:
+            yield booking
 
 
-def _pending_section_from_row(history: RequestHistory, row: int, kind: str, dated_times: DatedTimes) -> PendingSection:
+def _pending_booking(kind: str, booking: Booking, dated_times: DatedTimes) -> PendingSection:
     return PendingSection(
-        kind=kind,
-        request=history.decided[row],
-        transaction_id=history.transaction_id(row),
-        faculty_id=history.requester_of(row).faculty_id,
-        name=names_of_row(history, row)[0],
-        fit=history.parameters_of(row).fit or ANY,
-        when=dated_times,
+        kind,
+        booking.number,
+        booking.transaction_id,
+        booking.faculty_id,
+        booking.name,
+        booking.requirements,
+        dated_times,
     )
 
 
-def _build_denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
-    hours = history.hours(row)
-    section = _pending_section_from_row(
-        history, row, NO_ROOM, DatedTimes(Times.of(hours), hours, availability.calendar)
-    )
-    return section._replace(is_denied=True, is_unsatisfiable=row in history.unsatisfiable)
+def _build_denied_section(denial: Booking) -> PendingSection:
+    section = _pending_booking(NO_ROOM, denial, denial.dated_times(Times.of(denial.hours)))
+    return section._replace(is_denied=True, is_unsatisfiable=denial.is_unsatisfiable)
 
 
 def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
@@ -259,10 +239,10 @@ def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[Pendi
         uses = (use for room in positions_in(catalog.bits[holder.position]) for use in uses_by_room.get(room, ()))
         for use in dict.fromkeys(use for use in uses if dated_times.times.overlaps(use.times)):
             meetings = dated_times._replace(stored=dated_times.stored & whole_meetings(dated_times.hours, use.times))
-            yield _pending_section_from_row(history, holder.row, COLLISION, meetings)._replace(
+            yield _pending_booking(COLLISION, history.booking(holder.row), meetings)._replace(
                 room=catalog.rooms[holder.position],
                 other_term=use.term,
-                other_name="" if use.holder is None else names_of_row(history, use.holder.row)[0],
+                other_name="" if use.holder is None else history.booking(use.holder.row).name,
             )
 
 

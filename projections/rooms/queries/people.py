@@ -10,15 +10,12 @@ from projections.rooms.history.store import RequestHistory
 
 def known_people(history: RequestHistory) -> list[str]:
     """Return the names of all people and tokens in the log, sorted."""
-    return sorted(
-        {attribution.name for attribution in history.attributions.values if attribution.name}, key=fold_for_search
-    )
+    return sorted(history.people, key=fold_for_search)
 
 
 def person_of_event(history: RequestHistory, seq: int) -> str | None:
     """Return the name of the person or token that caused an event, if it was recorded."""
-    attribution = history.attribution(seq)
-    return attribution.name or None if attribution else None
+    return history.person(seq)
 
 
 def events_of_person(history: RequestHistory, name: str) -> set[int]:
@@ -29,8 +26,4 @@ def events_of_person(history: RequestHistory, name: str) -> set[int]:
 
 def requests_of_events(history: RequestHistory, seqs: Collection[int]) -> set[int]:
     """Return the numbers of the requests that these events decided, answered, changed or released."""
-    rows = {history.subjects[seq - 1] for seq in seqs if history.event_summary(seq) is None}
-    for row, versions in history.versions.items():
-        if any(version.seq in seqs for version in versions):
-            rows.add(row)
-    return {history.decided[row] for row in rows}
+    return {step.after.number for seq in seqs for step in history.steps_at(seq)}

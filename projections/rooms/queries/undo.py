@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
@@ -16,12 +17,13 @@ from projections.rooms.domain.placements import (
     apply_moves,
     meeting_periods,
     reschedule_placements,
+    times_in_room,
 )
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
+from projections.rooms.history.booking import DISMISSED, Booking, Step
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 
@@ -37,6 +39,7 @@ class UndoRefused(ValueError):
 class _Reversal(NamedTuple):
     """What undo does to one allocation, and the times and placements that it has afterwards."""
 
+    booking: Booking
     amendment: Amendment | None
     moves: list[Move]
     hours: Hours
@@ -59,8 +62,7 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     term = history.terms[dict(note.body)["term"]]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
-    rows = [row for row, versions in history.versions.items() if any(version.seq == seq for version in versions)]
-    reversals = {row: _build_reversal(history, seq, row) for row in rows}
+    reversals = [_build_reversal(step) for step in history.steps_at(seq) if step.kind != DISMISSED]
     current_closures, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
     closures = {
         room: current_closures.get(room, NEVER) | scope if is_closing else current_closures.get(room, NEVER) - scope
@@ -68,12 +70,8 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     }
     _check_room_positions_unchanged(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
-    changes = tuple(
-        change
-        for row, reversal in reversals.items()
-        for change in _reversal_changes(history, term.catalog, row, reversal)
-    )
-    amendments = tuple(reversal.amendment for reversal in reversals.values() if reversal.amendment is not None)
+    changes = tuple(change for reversal in reversals for change in _reversal_changes(reversal))
+    amendments = tuple(reversal.amendment for reversal in reversals if reversal.amendment is not None)
     closes, reopens, room_periods = _closure_fields(term.catalog, scopes)
     command = CorrectPlacements(
         transaction_id,
@@ -120,28 +118,20 @@ def build_reversal_to_event(
     history: RequestHistory, row: int, seq: int
 ) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
     """Return the amendment and changes of an exact correction that returns a request to its state after event `seq`."""
-    old_requirements, requirements = history.parameters_at(row, seq).fit or ANY, history.parameters_of(row).fit or ANY
-    old_placements = history.placements(row, seq)
-    placements = reschedule_placements(history.placements(row, history.seq), requirements.times, old_requirements.times)
-    moves = list(
-        _pair_into_moves(
-            _subtract_placements(placements, old_placements), _subtract_placements(old_placements, placements)
-        )
-    )
-    amendment = _amendment_between(history, row, requirements, old_requirements)
-    catalog = history.terms[history.term_of(row)].catalog
-    reversal = _Reversal(amendment, moves, old_requirements.times, old_placements)
-    return amendment, tuple(_reversal_changes(history, catalog, row, reversal))
+    old, current = history.booking(row, seq), history.booking(row)
+    placements = reschedule_placements(current.placements, current.hours, old.hours)
+    departures = _subtract_placements(placements, old.placements)
+    moves = list(_pair_into_moves(departures, _subtract_placements(old.placements, placements)))
+    amendment = _amendment_between(current, old)
+    return amendment, tuple(_reversal_changes(_Reversal(current, amendment, moves, old.hours, old.placements)))
 
 
-def _amendment_between(
-    history: RequestHistory, row: int, current: Requirements, wanted: Requirements
-) -> Amendment | None:
-    if current == wanted:
+def _amendment_between(current: Booking, wanted: Booking) -> Amendment | None:
+    if current.requirements == wanted.requirements:
         return None
-    ids = history.requester_of(row).faculty_id, history.transaction_id(row)
-    _, _, seats, hours, weeks, other_fields = all_fields(Amended.from_difference(ids, current, wanted))
-    return Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
+    difference = Amended.from_difference(current.key, current.requirements, wanted.requirements)
+    _, _, seats, hours, weeks, other_fields = all_fields(difference)
+    return Amendment(*current.key, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
 
 
 def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
@@ -156,45 +146,30 @@ def _conflict_error(seq: int, conflict_seq: int, description: str) -> UndoRefuse
     return UndoRefused(f"event {seq} cannot be undone: event {conflict_seq} {description}", conflict_seq)
 
 
-def _section_name(history: RequestHistory, row: int) -> str:
-    return display_name(history.program_of(row), history.parameters_of(row).fit)
-
-
-def _times_in_room(placements: Placements, room: int) -> Times:
-    return next((placement.times for placement in placements if placement.room == room), NEVER)
-
-
 def _subtract_placements(placements: Placements, excluded_placements: Placements) -> list[Placement]:
     differences = (
-        placement._replace(times=placement.times - _times_in_room(excluded_placements, placement.room))
+        placement._replace(times=placement.times - times_in_room(excluded_placements, placement.room))
         for placement in placements
     )
     return [placement for placement in differences if placement.times]
 
 
-def _build_reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
-    if ended_seq := history.ended[row]:
-        raise _conflict_error(seq, ended_seq, f"released {_section_name(history, row)}")
-    moments = seq - 1, seq, history.seq
-    old_requirements, new_requirements, current_requirements = (
-        history.parameters_at(row, moment).fit or ANY for moment in moments
-    )
-    old_placements, new_placements, current_placements = (history.placements(row, moment) for moment in moments)
-    conflict = _conflict_error(seq, history.versions[row][-1].seq, f"changed {_section_name(history, row)} again")
+def _build_reversal(step: Step) -> _Reversal:
+    old, new = step
+    current = new.at(new.history.seq)
+    if current.ended_seq:
+        raise _conflict_error(step.seq, current.ended_seq, f"released {current.name}")
+    conflict = _conflict_error(step.seq, current.revision_seqs[-1], f"changed {current.name} again")
     if (
-        current_requirements.times != new_requirements.times
-        or (old_requirements != new_requirements and current_requirements != new_requirements)
-        or (old_requirements.times != new_requirements.times and current_placements != new_placements)
+        current.hours != new.hours
+        or (old.requirements != new.requirements and current.requirements != new.requirements)
+        or (old.hours != new.hours and current.placements != new.placements)
     ):
         raise conflict
-    new_placements, current_placements = (
-        reschedule_placements(placements, new_requirements.times, old_requirements.times)
-        for placements in (new_placements, current_placements)
-    )
-    gained_placements, lost_placements = (
-        _subtract_placements(new_placements, old_placements),
-        _subtract_placements(old_placements, new_placements),
-    )
+    new_placements = reschedule_placements(new.placements, new.hours, old.hours)
+    current_placements = reschedule_placements(current.placements, new.hours, old.hours)
+    gained_placements = _subtract_placements(new_placements, old.placements)
+    lost_placements = _subtract_placements(old.placements, new_placements)
     if _subtract_placements(tuple(gained_placements), current_placements):
         raise conflict
     moves = list(_pair_into_moves(gained_placements, lost_placements))
@@ -202,33 +177,24 @@ def _build_reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
         is_refilled = room is None and any(
             placement.times.overlaps(times) for placement in _subtract_placements(current_placements, new_placements)
         )
-        if is_refilled or (destination is not None and _times_in_room(current_placements, destination).overlaps(times)):
+        if is_refilled or (destination is not None and times_in_room(current_placements, destination).overlaps(times)):
             raise conflict
-    amendment = _amendment_between(history, row, new_requirements, old_requirements)
-    _check_capacity(history, seq, row, moves)
-    return _Reversal(amendment, moves, old_requirements.times, apply_moves(current_placements, moves))
+    _check_capacity(new, current, moves)
+    return _Reversal(current, _amendment_between(new, old), moves, old.hours, apply_moves(current_placements, moves))
 
 
-def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable[Move]) -> None:
-    """Raise UndoRefused if a section has outgrown a room that it would return to since event `seq`."""
-    old_requirements, now = (history.parameters_at(row, moment).fit or ANY for moment in (seq, history.seq))
-    term = history.terms[history.term_of(row)]
-    calendar = term.calendar_at(history.seq)
+def _check_capacity(corrected: Booking, current: Booking, moves: Iterable[Move]) -> None:
+    """Raise UndoRefused if a section has outgrown a room that it would return to since it was `corrected`."""
     for _, destination, times, _ in moves:
-        needed_seats = seats_during(now, times, calendar)
-        if destination is not None and 0 < (
-            room := term.catalog.rooms[destination]
-        ).seats < needed_seats > seats_during(old_requirements, times, calendar):
-            changes = (
-                version.seq
-                for version in reversed(history.versions[row])
-                if seats_during(history.parameters_at(row, version.seq - 1).fit or ANY, times, calendar) != needed_seats
-            )
-            description = (
-                f"raised the enrollment of {_section_name(history, row)} to {needed_seats}; "
-                f"room {room.id} has {room.seats} seats"
-            )
-            raise _conflict_error(seq, next(changes), description)
+        if destination is None:
+            continue
+        room = current.term.catalog.rooms[destination]
+        seats_of = partial(seats_during, times=times, calendar=current.calendar)
+        needed_seats = seats_of(current.requirements)
+        if 0 < room.seats < needed_seats and needed_seats > seats_of(corrected.requirements):
+            changes = [step.seq for step in current.timeline() if seats_of(step.before.requirements) != needed_seats]
+            description = f"raised the enrollment of {current.name} to {needed_seats}"
+            raise _conflict_error(corrected.seq, changes[-1], f"{description}; room {room.id} has {room.seats} seats")
 
 
 def _pair_into_moves(departures: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
@@ -273,7 +239,7 @@ def _check_rooms(
     history: RequestHistory,
     term: TermRoomHistory,
     seq: int,
-    reversals: Mapping[int, _Reversal],
+    reversals: Sequence[_Reversal],
     closures: Mapping[int, Times],
 ) -> None:
     """Raise UndoRefused if a room that undo needs has since been removed, closed or given to another request."""
@@ -281,22 +247,23 @@ def _check_rooms(
     needed_rooms: list[tuple[int, Times, Hours | None]] = [
         (room, times, None) for room, times in closures.items() if times
     ]
-    for reversal in reversals.values():
+    for reversal in reversals:
         needed_rooms += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
         if reversal.amendment is not None:
             needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
-    holders = sorted(history.room_occupants(term, history.seq))
+    reversed_rows = {reversal.booking.row for reversal in reversals}
+    holders = sorted(holder for holder in history.room_occupants(term, history.seq) if holder.row not in reversed_rows)
     closed_times = {**term.closures_at(history.seq), **closures}
     for room, stored_times, hours in needed_rooms:
         name, times = catalog.ids[room], times_within_term(calendar, stored_times, is_weekly(hours or ()))
         if not catalog.has_unchanged_room(room, term.catalog_at(seq)):
             raise _conflict_error(seq, term.catalog_change_seqs[-1], f"removed or changed room {name}")
         for position, row, _, _ in holders:
-            if catalog.bits[position] & catalog.bits[room] and row not in reversals:
-                other = history.placed_times(row, position, history.seq)
-                if times_within_term(calendar, other, is_weekly(history.hours(row))).overlaps(times):
-                    conflict_seq = _last_assignment_seq(history, row, position)
-                    raise _conflict_error(seq, conflict_seq, f"gave room {name} to {_section_name(history, row)}")
+            if catalog.bits[position] & catalog.bits[room]:
+                other = history.booking(row)
+                if other.dated_times(other.times_in(position)).times.overlaps(times):
+                    conflict_seq = _last_assignment_seq(other, position)
+                    raise _conflict_error(seq, conflict_seq, f"gave room {name} to {other.name}")
         if hours is not None:
             for later_change in reversed(term.closure_changes):
                 is_part = catalog.bits[room] >> later_change.room & 1
@@ -308,20 +275,17 @@ def _check_rooms(
                     raise _conflict_error(seq, later_change.seq, f"closed room {name}")
 
 
-def _last_assignment_seq(history: RequestHistory, row: int, room: int) -> int:
+def _last_assignment_seq(booking: Booking, room: int) -> int:
     """Return the last event that gave a request a room, or more times in it."""
-    seqs = (version.seq for version in reversed(history.versions.get(row, ())[1:]))
-    gains = (seq for seq in seqs if history.placed_times(row, room, seq) - history.placed_times(row, room, seq - 1))
-    return next(gains, history.decided[row])
+    gains = (after.seq for before, after in booking.timeline() if after.times_in(room) - before.times_in(room))
+    return max(gains, default=booking.number)
 
 
-def _reversal_changes(
-    history: RequestHistory, catalog: Catalog, row: int, reversal: _Reversal
-) -> Iterator[Change | PlacementChange]:
-    ids = history.requester_of(row).faculty_id, history.transaction_id(row)
+def _reversal_changes(reversal: _Reversal) -> Iterator[Change | PlacementChange]:
+    catalog = reversal.booking.term.catalog
     for room, destination, times, _ in reversal.moves:
         old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, destination))
-        change = PlacementChange(*ids, old_room, new_room)
+        change = PlacementChange(*reversal.booking.key, old_room, new_room)
         if times == Times.of(reversal.hours):
             yield change.as_simple_change()
         else:
