@@ -6,13 +6,17 @@ would then block forever.
 
 from __future__ import annotations
 
+import os
 import signal
+import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Final
 
 SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 """The signals that terminate a command."""
+
+_RETRY_AFTER_S: Final = 0.01
 
 
 def interrupt_on_signals() -> None:
@@ -24,6 +28,22 @@ def interrupt_on_signals() -> None:
     for signal_number in SIGNALS:
         if signal_number != signal.SIGHUP or signal.getsignal(signal_number) != signal.SIG_IGN:
             signal.signal(signal_number, signal.default_int_handler)
+    _retry_discarded_interrupts()
+
+
+def _retry_discarded_interrupts() -> None:
+    """Interrupt again if Python discards a KeyboardInterrupt, as it does inside fork hooks and finalizers."""
+    previous_hook = sys.unraisablehook
+
+    def on_discarded_error(unraisable: sys.UnraisableHookArgs) -> None:
+        if not issubclass(unraisable.exc_type, KeyboardInterrupt):
+            previous_hook(unraisable)
+            return
+        # An exception in this hook is discarded too, so a timer sends the signal after the hook has returned.
+        signal.signal(signal.SIGALRM, lambda *_: os.kill(os.getpid(), signal.SIGINT))
+        signal.setitimer(signal.ITIMER_REAL, _RETRY_AFTER_S)
+
+    sys.unraisablehook = on_discarded_error
 
 
 @contextmanager

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import signal
+import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -83,3 +85,33 @@ def test_signal_mask_is_restored_after_the_block(signal_number: signal.Signals) 
             signal.raise_signal(signal_number)
         assert signal_number in signal.pthread_sigmask(signal.SIG_BLOCK, ())
     assert signal.pthread_sigmask(signal.SIG_BLOCK, ()) == old_mask
+
+
+SIGNALED_PROGRAM = """
+import os, signal, time
+from nodes.rooms.clients.interrupts import interrupt_on_signals
+
+def terminate(*_):
+    signal.raise_signal(signal.SIGTERM)
+
+interrupt_on_signals()
+try:
+    {statement}
+    time.sleep(20)
+except KeyboardInterrupt:
+    print("interrupted")
+"""
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "os.register_at_fork(after_in_parent=terminate); os.fork() or os._exit(0)",
+        "type('Finalized', (), {'__del__': terminate})()",
+    ],
+    ids=["fork hook", "finalizer"],
+)
+def test_signal_is_not_lost_where_python_discards_exceptions(statement: str) -> None:
+    command = [sys.executable, "-c", SIGNALED_PROGRAM.format(statement=statement)]
+    process = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert (process.stdout, process.stderr) == ("interrupted\n", "")
