@@ -6,6 +6,8 @@
 # Or take the tour, on a throwaway cluster:
 #
 #   docker compose up tour
+#
+# Prometheus and Grafana run as users of their own. After a checkout with a strict umask, run `chmod -R a+rX grafana`.
 name: aulario
 
 services:
@@ -62,7 +64,7 @@ services:
     ports:
       - "127.0.0.1:9090:9090"
     volumes:
-      - ./grafana/prometheus:/etc/aulario:ro
+      - ./grafana/prometheus:/etc/aulario:z,ro
       - prometheus:/prometheus
     restart: unless-stopped
 
@@ -82,7 +84,7 @@ services:
     ports:
       - "127.0.0.1:3000:3000"
     volumes:
-      - ./grafana:/etc/aulario:ro
+      - ./grafana:/etc/aulario:z,ro
     restart: unless-stopped
 
 volumes:

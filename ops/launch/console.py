@@ -17,7 +17,7 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import CHAT
-from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
+from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command, grafana_prerequisites
 from ops.config.machines import Machine
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import format_count
@@ -51,11 +51,17 @@ def _print_links(ready_status: Mapping[str, Any], width: int | None) -> None:
         url = ready_status["prometheus"]["url"]
         click.echo(f"prometheus: {url}")
         click.echo(f"dashboards: {GRAFANA_URL}, after you start Grafana with:")
-        click.echo(wrap_command(INDENT + grafana_command(url), width))
+        print_grafana_command(url, width)
     if "web" in ready_status:
         click.echo(f"rooms: {ready_status['web']['url']}")
     if CHAT in ready_status:
         _print_chat_details(ready_status[CHAT])
+
+
+def print_grafana_command(prometheus_url: str, width: int | None) -> None:
+    click.echo(wrap_command(INDENT + grafana_command(prometheus_url), width))
+    for note in grafana_prerequisites():
+        echo(INDENT + note)
 
 
 def _format_ready_line(ready_status: Mapping[str, Any]) -> str:

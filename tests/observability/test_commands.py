@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 import shlex
+import shutil
 import socket
+import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -17,6 +19,7 @@ from ops.cluster.prometheus import command
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, prometheus_port
 from ops.config.directory import prepare_cluster
 from ops.lab.scratch_directory import find_free_base_port
+from ops.launch.console import print_grafana_command
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.observability.promtool import check_rule_tests
 from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY
@@ -133,10 +136,25 @@ def test_rate_alerts_fire_at_every_scrape_interval(tmp_path: Path, interval_s: i
 def test_printed_grafana_command_has_the_settings_of_the_compose_file_and_listens_on_loopback(monkeypatch) -> None:
     monkeypatch.setattr(command, "GRAFANA_DIRECTORY", Path("/My projects/it's/grafana"))
     arguments = shlex.split(grafana_command("http://127.0.0.1:9690"))
-    assert arguments[arguments.index("-v") + 1] == "/My projects/it's/grafana:/etc/aulario:ro"
+    assert arguments[arguments.index("-v") + 1] == "/My projects/it's/grafana:/etc/aulario:z,ro"
     settings = dict(argument.split("=") for argument in arguments if argument.startswith("GF_"))
     assert settings.pop("GF_SERVER_HTTP_ADDR") == "127.0.0.1"
     assert settings == dict(re.findall(r'(GF_\w+): "?([^"\n]+)', (REPOSITORY / "compose.yaml").read_text()))
+
+
+@pytest.mark.parametrize("private", [".", "dashboards/cluster.json", "provisioning/datasources"])
+def test_grafana_command_comes_with_a_remedy_for_unreadable_files(private, tmp_path, monkeypatch, capsys) -> None:
+    copy = shutil.copytree(GRAFANA, tmp_path / "my grafana")
+    monkeypatch.setattr(command, "GRAFANA_DIRECTORY", copy)
+    (copy / private).chmod(0o700)
+    print_grafana_command("http://127.0.0.1:9690", None)
+    [remedy] = re.findall("`(chmod .*)`", capsys.readouterr().out)
+
+    subprocess.run(shlex.split(remedy), check=True)
+    print_grafana_command("http://127.0.0.1:9690", None)
+    printed = capsys.readouterr().out
+    assert "chmod" not in printed
+    assert "Docker Desktop" in printed
 
 
 def test_dashboard_ranges_span_several_scrapes_at_every_interval() -> None:

@@ -93,7 +93,7 @@ def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("service", ["prometheus", "grafana"])
 def test_every_configured_path_is_mounted_from_the_checkout(service):
-    source, target = only_match(r"- \./(\S+):(\S+):ro", SERVICES[service])
+    source, target = only_match(r"- \./(\S+):(\S+):z,ro", SERVICES[service])
     provider = (ROOT / "grafana/provisioning/dashboards/aulario.yml").read_text() if service == "grafana" else ""
     paths = re.findall(r"(?:=|: )(/etc/\S+)", SERVICES[service] + provider)
     assert paths

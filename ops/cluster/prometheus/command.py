@@ -7,6 +7,7 @@ import os
 import shlex
 import shutil
 import socket
+import stat
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
@@ -80,10 +81,30 @@ def grafana_command(url: str) -> str:
     """Return a shell command that runs Grafana at `GRAFANA_URL`, with the dashboards for the Prometheus at `url`."""
     # Prometheus listens on loopback, so the container shares the host's network and must limit its own address.
     environment = {"GF_SERVER_HTTP_ADDR": HOST, "PROMETHEUS_URL": url, "PROMETHEUS_INTERVAL": f"{INTERVAL_S}s"}
-    arguments = ["docker", "run", "--rm", "--network", "host", "-v", f"{GRAFANA_DIRECTORY}:/etc/aulario:ro"]
+    volume = f"{GRAFANA_DIRECTORY}:/etc/aulario:z,ro"  # z lets the container read it under SELinux
+    arguments = ["docker", "run", "--rm", "--network", "host", "-v", volume]
     for name, value in (environment | GRAFANA_SETTINGS).items():
         arguments += ["-e", f"{name}={value}"]
     return shlex.join([*arguments, GRAFANA_IMAGE])
+
+
+def grafana_prerequisites() -> list[str]:
+    """Return what the user may have to do before `grafana_command` works."""
+    notes = ['With Docker Desktop, first select "Enable host networking" in its settings.']
+    if not _is_readable_by_all(GRAFANA_DIRECTORY):  # Grafana runs as a user of its own
+        notes.append(f"Grafana cannot read its files; first run `chmod -R a+rX {shlex.quote(str(GRAFANA_DIRECTORY))}`")
+    return notes
+
+
+def _is_readable_by_all(directory: Path) -> bool:
+    paths = [directory]
+    for name in ("dashboards", "provisioning"):
+        paths += [directory / name, *(directory / name).rglob("*")]
+    for path in paths:
+        required = stat.S_IROTH | stat.S_IXOTH if path.is_dir() else stat.S_IROTH
+        if path.stat().st_mode & required != required:
+            return False
+    return True
 
 
 def find_prometheus() -> str:

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 import click
 
-from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
+from ops.cluster.prometheus.command import GRAFANA_URL
 from ops.lab.tour.term import CLOSED_ROOM, CURRENT_WEEK, WEEKS, InventedTerm
-from ops.launch.console import INDENT, wrap_command
+from ops.launch.console import INDENT, print_grafana_command, wrap_command
 from ops.terminal.wrapping import echo, terminal_width
 
 DASHBOARD_URL: Final = f"{GRAFANA_URL}/d/aulario-cluster?from=now-5m&to=now"
@@ -39,7 +39,7 @@ def print_welcome(
     if "prometheus" in ready_status:
         url = ready_status["prometheus"]["url"]
         echo(f"\nPrometheus is at {url}. Start Grafana with this command:")
-        _print_command(grafana_command(url))
+        print_grafana_command(url, terminal_width())
         click.echo(f"Then open {DASHBOARD_URL}")
     elif not has_gateway:
         echo("\nFor the Grafana dashboards, install Prometheus (apt-get install prometheus) and start the tour again.")
