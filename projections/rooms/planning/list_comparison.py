@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator, Sequence
+from datetime import date
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -14,9 +15,11 @@ from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.returning_rows import ReleasedSections
 from projections.rooms.planning.row_changes import (
     DATES,
     DETAILS,
@@ -31,10 +34,11 @@ from projections.rooms.planning.row_changes import (
     FieldChange,
     RowMerger,
 )
-from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.row_dates import is_over, is_short_event
+from projections.rooms.planning.row_identity import RowIds
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.section_spelling import with_known_spellings
-from projections.rooms.planning.term_bookings import Outcomes, TermBooking, term_bookings, used_keys
+from projections.rooms.planning.term_bookings import Outcomes, TermBooking, released_bookings, term_bookings, used_keys
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -73,6 +77,7 @@ class Conflict(StrEnum):
         return self not in (Conflict.AMBIGUOUS, Conflict.FORBIDDEN, Conflict.ROOM_UNAVAILABLE, Conflict.TERM_OVER)
 
 
+@added_fields("first_day")
 class RowComparison(NamedTuple):
     """What to do for a row. Without a `booking` or a `conflict`, `request` is sent as a new request.
 
@@ -86,6 +91,7 @@ class RowComparison(NamedTuple):
     - `hand_bookings`: for a new row, its section's bookings by hand that no row stands for
     - `other_lists`: for a new row, its section's bookings at overlapping times that other lists made
     - `room_amendment`: if the booking is to move to the row's room, the amendment that records this
+    - `first_day`: for a row whose section was released before, the day from which it is booked again
     """
 
     request: ImportedRequest
@@ -101,6 +107,7 @@ class RowComparison(NamedTuple):
     hand_bookings: Sequence[TermBooking] = ()
     other_lists: Sequence[TermBooking] = ()
     room_amendment: Amendment | None = None
+    first_day: date | None = None
 
 
 class ListComparison:
@@ -121,7 +128,7 @@ class ListComparison:
         options: ImportOptions,
         context: ListContext,
     ) -> None:
-        self._options, self._context, self._state, self._term = options, context, state, term
+        self._options, self._context, self._term = options, context, term
         self._is_term_over = is_term_over(term.calendar, options.since)
         replaces = bool(options.replaces)
         self._merger = merger = RowMerger(
@@ -149,6 +156,11 @@ class ListComparison:
         compared = {
             row.index: self._check_permission(row, self._without_past_changes(row, self._compare(row))) for row in rows
         }
+        if term.calendar is not None and options.since >= str(term.calendar.first):
+            released = released_bookings(state, term, outcomes, requests, context.history)
+            sections = ReleasedSections(released, term, context.history, RowIds(rows, released))
+            for row in rows:
+                compared[row.index] = self._limit_returning_row(row, compared[row.index], sections)
         self.rows = [
             compared.get(index) or self._compare_untimed_row(request) for index, request in enumerate(requests)
         ]
@@ -455,10 +467,22 @@ class ListComparison:
             return comparison
         if comparison.former:
             return self._report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
-        keys = used_keys(self._state, *row.request.key) if comparison.booking is None else ()
-        if any((faculty_id, request_id_of(transaction_id)) in self._term.past for faculty_id, transaction_id in keys):
-            return self._report_conflict(row, Conflict.TERM_OVER, ())
         return comparison
+
+    def _limit_returning_row(
+        self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
+    ) -> RowComparison:
+        """Book a row whose section was released from today on, or not at all if its meetings are over."""
+        is_new_request = comparison.booking is None and comparison.conflict is None and not comparison.former
+        if not is_new_request or not (bookings := sections.bookings_of(row)):
+            return comparison
+        assert self._term.calendar is not None
+        first_day = sections.first_free_day(bookings, parse_date(self._options.since))
+        if not is_over(row.origin.times, self._term.calendar, first_day):
+            return comparison._replace(first_day=first_day)
+        if self._is_term_over:
+            return self._report_conflict(row, Conflict.TERM_OVER, ())
+        return RowComparison(row.request, bookings[-1])
 
     def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's booking for its row, if the sender may not make it."""

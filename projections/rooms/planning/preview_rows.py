@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
+from datetime import date
 from typing import Final
 
 from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
@@ -67,7 +68,7 @@ class RowPreparer:
             stored_row = self._row_for_booking(comparison, comparison.retries)
             if not self._should_retry(index, stored_row):
                 return stored_row
-        return self._as_new_request(row)
+        return self._as_new_request(row, comparison.first_day)
 
     def _with_faculty_names(self, change: FieldChange) -> FieldChange:
         if change.field != FACULTY:
@@ -156,20 +157,22 @@ class RowPreparer:
             return row._replace(wish=request, is_known=self._dry_run.is_held(request))
         return latest
 
-    def _as_new_request(self, row: PreviewRow) -> PreviewRow:
+    def _as_new_request(self, row: PreviewRow, first_day: date | None) -> PreviewRow:
         """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
         request, calendar, since = row.wish, self._term.calendar, self._dry_run.since
-        had_rooms = bool(row.former) and self._options.replaces is not False
-        while (outcome := self._dry_run.outcome(request)) is not None:
-            had_rooms = had_rooms or bool(outcome.released_seq)
+        while self._dry_run.outcome(request) is not None:
             request = request._replace(transaction_id=derive_next_id(request.transaction_id))
         requirements = request.fit or ANY
         missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
             requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
-        if had_rooms:
+        if row.former and self._options.replaces is not False:
             requirements = limit_row_from_today(requirements, calendar, since)
+        elif first_day is not None:
+            requirements = limit_row_from_today(requirements, calendar, str(first_day))
+            if str(first_day) > self._options.since and not (requirements.weeks or requirements.first):
+                requirements = requirements._replace(first=str(first_day))  # it would begin today by default
         if date_scope(calendar, since).is_default:
             requirements = requirements._replace(since=since)
         request = _with_dates(request, requirements, calendar)

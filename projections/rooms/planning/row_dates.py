@@ -67,6 +67,11 @@ def limit_row_from_today(row: Requirements, calendar: TermCalendar | None, since
     return row._replace(first=max(row.first, since))
 
 
+def is_over(row: Requirements, calendar: TermCalendar, day: date) -> bool:
+    """Return whether a row has meetings, and all of them are before `day`."""
+    return bool(_meeting_times(stated_times(row), calendar)) and not _has_meeting_from(row, calendar, day)
+
+
 def _without_unusable_dates(row: Requirements, current: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Leave out a row's dates if neither the term nor its request has a first day from which to count them."""
     if calendar is None and not current.term_start and row.has_extended_fields:

@@ -135,6 +135,13 @@ def term_bookings(
     return sorted(bookings, key=lambda booking: booking.outcome.seq)
 
 
+def released_bookings(
+    state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
+) -> list[TermBooking]:
+    """Return the bookings that were released, by an import or by hand."""
+    return _build_bookings(state, term, [pair for pair in outcomes if pair[1].released_seq], rows, history)
+
+
 def _build_bookings(
     state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
 ) -> list[TermBooking]:

@@ -436,6 +436,51 @@ def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_agai
     assert str(registrar.sections()[-1].meeting_times.occurrences()[0].day) == "2026-10-12"
 
 
+DATED = "CRN,Course,Section,Students,Hours,Start date,End date\n"
+LAW = "77002,Law,A,30,Tu 8-10,,"
+
+
+@pytest.fixture
+def art_released(registrar):
+    registrar.send(f"77001,Art,A,80,Mo 8-10,2026-09-07,2026-11-02\n{LAW}", DATED)
+    registrar.send(LAW, DATED, since="2026-10-05", releases_missing=True)
+    return registrar
+
+
+def first_days(registrar):
+    return [str(section.meeting_times.occurrences()[0].day) for section in registrar.sections()[1:]]
+
+
+@pytest.mark.parametrize(
+    ("row", "first_day"),
+    [
+        ("77001,Art,A,81,Mo 8-10,2026-09-07,2026-11-02", "2026-10-12"),
+        ("77009,Art,A,20,We 8-10,2026-08-31,2026-11-30", "2026-10-14"),
+        ("77001,Fine Art,A,80,Mo 8-10,2026-09-07,2026-11-02", "2026-10-12"),
+        ("77003,Art,B,20,We 8-10,2026-08-31,2026-11-30", "2026-09-02"),
+    ],
+)
+def test_returning_row_is_booked_from_today_whatever_has_changed(art_released, row, first_day):
+    for kind in ("new", "unchanged"):
+        art_released.send(f"{row}\n{LAW}", DATED, since="2026-10-12")
+        assert art_released.kinds() == [kind, "unchanged"]
+    assert first_days(art_released) == [first_day]
+
+
+def test_row_that_returns_after_its_last_meeting_books_nothing(art_released):
+    seq = art_released.seq
+    art_released.send(f"77001,Art,A,20,Mo 8-10,2026-09-07,2026-11-02\n{LAW}", DATED, since="2026-11-09")
+    assert (art_released.report.rows[0].status, art_released.seq) == (CANCELED, seq)
+
+
+def test_returning_row_does_not_repeat_a_meeting_that_has_ended_today(registrar):
+    registrar.send(f"{LAW}\n77001,Art,A,20,Mo 8-10,,", DATED)
+    transaction_id = registrar.report.rows[1].transaction_id
+    registrar.driver.do(Release(transaction_id, 1, OPERATOR, "by hand", "2026-10-12", since_minute=12 * 60))
+    registrar.send(f"{LAW}\n77001,Art,A,20,Mo 9-11,,", DATED, since="2026-10-12")
+    assert first_days(registrar) == ["2026-10-19"]
+
+
 def test_rows_that_an_earlier_release_read_without_course_numbers_and_actual_enrollments_book_nothing(registrar):
     registrar.send_as_released("BIOL,A,20,Mo 8-10,\nBIOL,A,25,Mo 8-10,")
     seq = registrar.seq

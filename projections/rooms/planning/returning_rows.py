@@ -1,0 +1,62 @@
+"""Find the released bookings of a row's section, so that a row that returns does not book its past again. Internal."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from datetime import date, timedelta
+
+from projections.rooms.domain.name_matching import name_key
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.term_calendar import times_within_term
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.row_identity import Listed, RowIds
+from projections.rooms.planning.term_bookings import ImportHistory, TermBooking
+from projections.rooms.state.term import Term
+
+
+class ReleasedSections:
+    """The released bookings of a term, by the names and the row id of their sections."""
+
+    def __init__(self, bookings: Iterable[TermBooking], term: Term, history: ImportHistory, row_ids: RowIds) -> None:
+        self._term, self._row_ids = term, row_ids
+        self._bookings_by_key = defaultdict[Hashable, list[TermBooking]](list)
+        for booking in bookings:
+            # A booking that was undone or made by hand matters only if it has met.
+            was_listed = booking.is_imported and booking.outcome.seq not in history.undone
+            if booking.outcome.fit.hours and (was_listed or self._past_times(booking)):
+                for key in self._keys_of(booking):
+                    self._bookings_by_key[key].append(booking)
+
+    def bookings_of(self, row: Listed) -> list[TermBooking]:
+        """Return the released bookings that a row continues, oldest first."""
+        candidates = {booking for key in self._keys_of(row) for booking in self._bookings_by_key.get(key, ())}
+        bookings = [booking for booking in candidates if self._is_same_activity(row, booking)]
+        return sorted(bookings, key=lambda booking: booking.outcome.seq)
+
+    def first_free_day(self, bookings: Iterable[TermBooking], today: date) -> date:
+        """Return today, or tomorrow if one of these bookings kept a meeting of today."""
+        assert self._term.calendar is not None
+        has_met_today = union(map(self._past_times, bookings)).overlaps(self._term.calendar.days(today, today))
+        return today + timedelta(days=1) if has_met_today else today
+
+    def _keys_of(self, item: Listed) -> Iterator[Hashable]:
+        yield from (("name", name_key(name)) for name in item.names)
+        if row_id := self._row_ids.stable_id(item):
+            yield "id", row_id
+
+    def _is_same_activity(self, row: Listed, booking: TermBooking) -> bool:
+        """Return False for a section of another list, and for a section's exam as against its classes."""
+        new, old = row.origin, booking.origin
+        if old.list_name not in ("", new.list_name):
+            return False
+        return is_short_event(new.times) == is_short_event(old.times) or new.times.hours == old.times.hours
+
+    def _past_times(self, booking: TermBooking) -> Times:
+        faculty_id, transaction_id = booking.request.key
+        past = self._term.past.get((faculty_id, request_id_of(transaction_id)))
+        if past is None:
+            return NEVER
+        times = union(placement.times for placement in past.placements)
+        return times_within_term(self._term.calendar, times, past.is_weekly)
