@@ -118,6 +118,14 @@ class Machines:
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
 
+    def is_running(self, machine: str) -> bool:
+        return machine in self._running
+
+    def spawn(self, machine: str, command: str) -> subprocess.Popen[bytes]:
+        """Start a further long-running command, which the caller must end."""
+        with self.on(machine):
+            return subprocess.Popen(**self._options(machine, command), preexec_fn=partial(die_with_parent, os.getpid()))
+
     def unplug(self, machine: str) -> None:
         """Disconnect a machine. As after a power cut, its peers get no answer, not even a reset."""
         network.ip(f"link set data-{NAMESPACES[machine]} down", host=network.SWITCH)
@@ -127,16 +135,16 @@ class Machines:
 
     def destroy(self, machine: str) -> Path:
         """Kill a machine's processes and give it an empty home directory. Return the path of the old one."""
-        self._kill(machine)
+        self.kill(machine)
         remains = self.home(machine).rename(self._root / f"lost-{next(self._numbers)}")
         self.home(machine).mkdir()
         return remains
 
     def close(self) -> None:
         for machine in list(self._running):
-            self._kill(machine)
+            self.kill(machine)
 
-    def _kill(self, machine: str) -> None:
+    def kill(self, machine: str) -> None:
         process = self._running.pop(machine)
         children = set(read_process_ids(self.home(machine) / "cluster").values()) if process.poll() is None else set()
         for pid in children:  # first, because they would shut down cleanly if their parent died
