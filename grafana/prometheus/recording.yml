@@ -130,10 +130,12 @@ groups:
           1 - sum by (cluster) (rate(aulario_request_seconds_bucket{leg="program", le="0.5"}[1h]))
           / sum by (cluster) (rate(aulario_request_seconds_count{leg="program"}[1h]))
 
-      # Results returned to programs, per second.
+      # Results returned to programs, pages and commands, per second.
       - record: cluster_status_pattern:aulario_results:rate1m
         expr: |
-          sum by (cluster, status, pattern) (rate(aulario_results_total{job=~"aulario-(faculty|web)"}[1m]))
+          sum by (cluster, status, pattern) (
+            rate(aulario_results_total{job=~"aulario-(faculty|web)"}[1m]) or rate(aulario_direct_results_total[1m])
+          )
 
       # Requests that servers refused with BUSY, per second.
       - record: cluster:aulario_busy:rate1m

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from grafana.source.panels import (
@@ -23,7 +24,7 @@ from grafana.source.panels import (
     stat,
 )
 from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
-from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, REQUESTERS, STATUS_COLORS
+from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, REQUESTERS, STATUS_COLORS, results
 
 
 def _rooms(matchers: str, by: str = "cluster, term") -> str:
@@ -35,8 +36,13 @@ def _rooms(matchers: str, by: str = "cluster, term") -> str:
     return f"sum by ({by}) ({rooms}) and on (cluster) cluster:rsm_primaries:sum > 0"
 
 
-def _results_in_range(matchers: str) -> str:
-    return f"sum by (cluster) ({events('aulario_results_total', matchers, '$__range', '$__range_s')})"
+def _results_in_range(status: str | None = None) -> str:
+    in_range = partial(events, window="$__range", window_s="$__range_s")
+    return f"sum by (cluster) ({results(in_range, status)})"
+
+
+def _rate(metric: str, matchers: str) -> str:
+    return f"rate({metric}{{{matchers}}}{WINDOW})"
 
 
 def _leg(leg: str, title: str, description: str, matchers: str) -> Panel:
@@ -55,13 +61,13 @@ def _proposal_leg(leg: str, title: str, description: str, matchers: str) -> Pane
 
 def _throughput(title: str, label: str, legend: str, names: str | None = None, width: int = 12) -> Panel:
     """Plot results per second by `label`. `names` is an info metric that adds a `name` to the series that have one."""
-    rates = f"sum by (cluster, {label}) (rate(aulario_results_total{{{REQUESTERS}}}{WINDOW}))"
+    rates = f"sum by (cluster, {label}) ({results(_rate)})"
     if names is not None:
         last_known = f"last_over_time({names}{{{REQUESTERS}}}{WINDOW})"  # a rate outlasts a failed scrape
         on, info = f"on (cluster, {label})", f"topk by (cluster, {label}) (1, {last_known})"
         rates = f"{rates} * {on} group_left (name) {info} or {on} {rates}"
     query = Query(rates, legend)
-    description = "Results returned to programs per second."
+    description = "Results returned to clients per second."
     return Panel(title, description, REQUEST_RATE, (query,), kind=Kind.STACK, width=width, ranked=True)
 
 
@@ -82,22 +88,23 @@ def _rooms_by_state(kind: str, title: str) -> Panel:
     return Panel(title, description, COUNT, (query,), no_data=_NO_ROOMS, ranked=True, colors=colors)
 
 
+_COUNT_RESULTS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web|server)"'
 _NO_ROOMS: Final = "Appears when a primary has an open term"
 _NO_FACULTY_TILE: Final = "Needs a faculty or web interface"
 
 _OVERVIEW: Final = (
     stat(
         "Results",
-        "Results returned to programs per second, over the last minute.",
+        "Results returned to clients per second, over the last minute.",
         REQUEST_RATE,
-        while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", REQUESTERS),
-        no_data=_NO_FACULTY_TILE,
+        while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", _COUNT_RESULTS),
+        no_data="Needs a server or faculty",
     ),
     stat(
         "Granted",
         "Share of the results in the selected time that were ACCEPTED.",
         SHARE,
-        _results_in_range(f'{REQUESTERS}, status="ACCEPTED"') + f" / {_results_in_range(REQUESTERS)}",
+        f"{_results_in_range('ACCEPTED')} / {_results_in_range()}",
         Limit(None, FAIR),
         Limit(0.8, GOOD),
         no_data=NO_REQUESTS_TILE,
@@ -127,9 +134,9 @@ _OVERVIEW: Final = (
     _leg("program", "Whole request", "From a request to its result, at the faculty or web interface.", REQUESTERS),
     Panel(
         "Results by status",
-        "Results returned to programs, per step.",
+        "Results returned to clients, per step.",
         COUNT,
-        (Query(f"sum by (cluster, status) ({events('aulario_results_total', REQUESTERS)})", "{{status}}"),),
+        (Query(f"sum by (cluster, status) ({results(events)})", "{{status}}"),),
         kind=Kind.BARS,
         ranked=True,
         colors=STATUS_COLORS,

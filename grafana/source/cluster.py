@@ -48,6 +48,7 @@ from grafana.source.shared import (
     REQUESTERS,
     STATUS_COLORS,
     process_usage,
+    results,
 )
 
 _PROCESS: Final = "{{instance}}"
@@ -93,7 +94,6 @@ def _by_process(title: str, description: str, unit: str, expr: str, *limits: Lim
 
 
 _IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
-_FAILED: Final = f'{REQUESTERS}, status=~"UNAVAILABLE|UNKNOWN"'
 _WEB_STATE: Final = f"cluster_instance:aulario_web_ready:seen{{{CLUSTER}}}"
 _WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
@@ -168,9 +168,9 @@ _OVERVIEW: Final = (
         "Requests for rooms that were refused (UNAVAILABLE) or timed out (UNKNOWN), per step. Faculties count them, so "
         "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.",
         COUNT,
-        (Query(f"sum by (cluster, status) ({events('aulario_results_total', _FAILED)})", "{{status}}"),),
+        (Query(f"sum by (cluster, status) ({results(events, 'UNAVAILABLE|UNKNOWN')})", "{{status}}"),),
         kind=Kind.BARS,
-        no_data="Appears when Prometheus reaches a faculty",
+        no_data="Appears when Prometheus reaches a server or faculty",
         colors=STATUS_COLORS,
     ),
     Panel(

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from grafana.source.panels import BAD, BYTES, COUNT, FAIR, GOOD, MISSING, NEUTRAL, Kind, Limit, Panel, Query
-from grafana.source.promql import CLUSTER, FACULTIES, PROCESSES, events, firing, peak
+from grafana.source.promql import CLUSTER, FACULTIES, PROCESSES, SERVERS, events, firing, peak
 
 REQUESTERS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web)"'
 """The processes that send requests for rooms to the servers."""
@@ -41,6 +41,13 @@ FIRING_ALERTS: Final = Panel(
     Kind.NAMES,
     24,
 )
+
+
+def results(select: Callable[[str, str], str], status: str | None = None) -> str:
+    """Apply `select(metric, matchers)` to the counters that together count each result with such a status once."""
+    counters = ("aulario_results_total", REQUESTERS), ("aulario_direct_results_total", SERVERS)
+    suffix = "" if status is None else f', status=~"{status}"'
+    return " or ".join(select(metric, matchers + suffix) for metric, matchers in counters)
 
 
 def process_usage(title: str, description: str, unit: str, usage: Callable[[str], str]) -> Panel:

@@ -325,6 +325,25 @@ def test_failed_requests_count_refusals_and_timeouts_but_not_denials(check):
     check("1m", inputs, [shows("cluster: Failed requests", 300, *failed)])
 
 
+def test_result_panels_add_the_results_of_commands_and_count_none_twice(check):
+    inputs = [series("process_start_time_seconds", instance, "-100x10") for instance in ("faculty-1", "server-a")]
+    inputs += [
+        series("up", "server-a", "1x10"),
+        series("aulario_results_total", "faculty-1", "0+60x10", status="ACCEPTED", faculty=1),
+        series("aulario_results_total", "server-a", "0+240x10", status="ACCEPTED", faculty=1),
+        series("aulario_direct_results_total", "server-a", "0+120x10", status="ACCEPTED", faculty=1),
+        series("aulario_direct_results_total", "server-a", "0+60x10", status="UNAVAILABLE", faculty=1),
+    ]
+    accepted, unavailable = (180, {"status": "ACCEPTED"}), (60, {"status": "UNAVAILABLE"})
+    expectations = [
+        shows("allocation: Results by status", 300, accepted, unavailable),
+        shows("allocation: Throughput by faculty", 300, (4, {"faculty": 1}), step_s=118),
+        shows("allocation: Granted", 300, (0.75, {})),
+        shows("cluster: Failed requests", 300, unavailable),
+    ]
+    check("1m", inputs, expectations)
+
+
 def test_refused_peers_panel_omits_counters_that_did_not_increase(check):
     inputs = [
         series("process_start_time_seconds", "server-a", "-100x10"),

@@ -17,8 +17,7 @@ REQUEST = "request", "Filosofía", 7, 2, "--faculty", 1
 
 def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path: Path) -> None:
     reason = "the witness is unreachable, so no server can become primary; restart the witness"
-    # With an lbb faculty, the workers already run when the command's short timeout begins.
-    with cluster(tmp_path / "c", "--faculties", 2, settings=SETTINGS) as running:
+    with cluster(tmp_path / "c", "--faculties", 1, settings=SETTINGS) as running:
         passive = running.passive()
         running.kill(running.complete_status()["witness"]["pid"])
         running.kill(running.active()["pid"])

@@ -103,13 +103,14 @@ class BusyWorker:
 class Broker:
     """Run a pool of worker processes and distribute jobs to them. Call `tick` no later than `next_check_us`.
 
-    With `on_demand`, the workers start only when the first job arrives.
+    With `on_demand`, the workers start only when `start` is first called.
     """
 
     def __init__(
         self, size: int, directory: Path, loop: Loop, context: sockets.Context, *, on_demand: bool = False
     ) -> None:
         self._needs_workers = not on_demand
+        self._has_started = False
         self._loop = loop
         self._directory_fd = os.open(directory, os.O_PATH | os.O_DIRECTORY)
         """Inherited by the workers. It provides a short path to the socket if the real one is too long."""
@@ -136,6 +137,12 @@ class Broker:
         """Process ids of the running workers."""
         return [slot.popen.pid for slot in self._worker_slots if slot.popen is not None]
 
+    def start(self) -> bool:
+        """Have the next `tick` start the workers if necessary. Return whether one has finished starting."""
+        if not self._needs_workers:
+            self._needs_workers, self.next_check_us = True, 0
+        return self._has_started
+
     def is_full(self, size_bytes: int) -> bool:
         """Return True if the broker cannot currently accept another request of this size."""
         queue = self._large_jobs if size_bytes > SMALL_BYTES else self._small_jobs
@@ -153,8 +160,6 @@ class Broker:
         self._enqueue(lambda job_id: (ENCODE, job_id, encoding, answers), on_done)
 
     def _enqueue(self, request: Callable[[int], tuple[Any, ...]], on_done: Done) -> None:
-        if not self._needs_workers:
-            self._needs_workers, self.next_check_us = True, 0
         self._last_job_id += 1
         job = self._jobs[self._last_job_id] = WorkerJob(pack(request(self._last_job_id)), on_done)
         queue = self._queue_of(job)
@@ -282,6 +287,7 @@ class Broker:
             results = [unpack(frame) for frame in frames]
             if results[0][0] == READY:
                 self._idle_workers[route] = results[0][1]
+                self._has_started = True
                 continue
             busy_worker = self._busy_workers.pop(route, None)
             if busy_worker is None:

@@ -93,6 +93,11 @@ class ServerMetrics(Collector):
             for faculty_id, pattern in [*self._pattern_by_faculty.items(), *other_series]
             for status in SERVER_STATUSES
         }
+        # A series must exist before its first result, or Prometheus would miss a whole import between two scrapes.
+        self._direct_result_counts: dict[tuple[str, int | None], int] = {
+            (status, faculty_id): 0 for faculty_id in (*self._pattern_by_faculty, None) for status in SERVER_STATUSES
+        }
+        self._last_direct_seq = 0
         self._admin_result_counts: Counter[tuple[str, str]] = Counter(
             {(verb, status): 0 for verb in VERBS for status in REGISTRAR_STATUSES[verb]}
         )
@@ -128,6 +133,15 @@ class ServerMetrics(Collector):
         `pattern` is the waiting client's messaging pattern, or None if none waits.
         """
         self._count_result(CANCELED, pattern or self._pattern_by_faculty.get(faculty_id, "lbb"), faculty_id)
+
+    def on_direct_result(self, status: str, faculty_id: int | None, seq: int | None) -> None:
+        """Count the result of a request that a command sent straight to this server. `seq` is its event, if any."""
+        if seq is not None:
+            if seq <= self._last_direct_seq:  # the command resent a request whose reply was slow
+                return
+            self._last_direct_seq = seq
+        is_known = (status, faculty_id) in self._direct_result_counts
+        self._direct_result_counts[status, faculty_id if is_known else None] += 1
 
     def on_registrar(self, verb: str, status: str) -> None:
         """Count the response to an administrative request: release rooms, or open, correct or close a term."""
@@ -181,6 +195,15 @@ class ServerMetrics(Collector):
         for (status, pattern, faculty_id), count in list(self._result_counts.items()):
             results.add_metric([status, pattern, OTHER if faculty_id is None else str(faculty_id)], count)
         yield results
+        direct_results = CounterMetricFamily(
+            "aulario_direct_results",
+            "Results of the requests that commands sent straight to the primary, which no faculty or web interface "
+            "counts. The pattern is always command. Faculties added since the server started are labeled other.",
+            labels=["status", "pattern", "faculty"],
+        )
+        for (status, faculty_id), count in self._direct_result_counts.items():
+            direct_results.add_metric([status, "command", OTHER if faculty_id is None else str(faculty_id)], count)
+        yield direct_results
         registrar = CounterMetricFamily(
             "aulario_registrar",
             "Responses to administrative requests, by verb: open, correct or close a term, or change the directory "

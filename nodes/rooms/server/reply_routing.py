@@ -9,7 +9,7 @@ from typing import Any, Generic, Protocol, TypeAlias, TypeVar
 from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
-from nodes.rooms.server.worker_protocol import to_tagged_tuple
+from nodes.rooms.server.worker_protocol import encode_job, to_tagged_tuple
 from nodes.rooms.wire.schema import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, pack_payloads
 from projections.rooms.commands import Days, Proposal
@@ -22,8 +22,11 @@ class WorkerPool(Protocol):
     """Interface of the worker pool that decodes and encodes for REQ peers (nodes.rooms.server.broker).
 
     `done` is called asynchronously, with `now` as its last argument. While `is_full` returns True for a payload's size,
-    the payload stays in its client's queue.
+    the payload stays in its client's queue. Until `start` returns True, the server does the workers' jobs itself: on a
+    busy machine, starting a process can take longer than a client waits.
     """
+
+    def start(self) -> bool: ...
 
     def is_full(self, size_bytes: int) -> bool: ...
 
@@ -47,6 +50,7 @@ class ClientExchange(Generic[S]):
         "faculty_id",
         "identity",
         "is_array",
+        "is_from_command",
         "messages",
         "pattern",
         "payload",
@@ -62,6 +66,7 @@ class ClientExchange(Generic[S]):
         self.pattern = pattern
         self.peer = peer
         self.faculty_id = int(peer.name) if peer is not None and peer.kind == "faculty" else None
+        self.is_from_command = peer is not None and peer.kind == "operator"
         self.payload = payload
         self.began_us = now_us
         self.messages: Iterator[Any] | None = None
@@ -106,7 +111,10 @@ class Outbox(Generic[S]):
         exchange.answers.append(answer)
         if len(exchange.answers) == exchange.expected_answers:  # all replies to one payload are sent together
             answers = [to_tagged_tuple(answer) for answer in exchange.answers]
-            self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
+            if self._workers.start():
+                self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
+            else:
+                self._payloads.append((exchange.session, encode_job(exchange.encoding.value, tuple(answers))))
 
     def queue_encoded(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Encode a reply or a notice that a proposal expired, in this process and queue it."""

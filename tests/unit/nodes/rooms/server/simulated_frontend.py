@@ -61,12 +61,16 @@ class SimulatedFrontend:
         self.forbidden: list[tuple[bytes, str]] = []
         self.batches: list[Batch] = []
         self.full = False
+        self.has_workers = True
         self.jobs: list[Callable[[], None]] = []
 
     def _refuse_if_revoked(self, route: bytes) -> bool:
         if route in self.revoked:
             self.refused_routes.append(route)
         return route in self.revoked
+
+    def start(self) -> bool:
+        return self.has_workers
 
     def is_full(self, size_bytes: int) -> bool:
         return self.full

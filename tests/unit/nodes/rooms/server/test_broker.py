@@ -150,15 +150,18 @@ def test_single_worker_runs_small_jobs_and_then_large_ones(tmp_path: Path) -> No
         pool.close()
 
 
-def test_workers_on_demand_start_with_the_first_job(tmp_path: Path) -> None:
+def test_workers_on_demand_start_when_first_needed(tmp_path: Path) -> None:
     pool = Pool(tmp_path, 0, on_demand=True)
     pool.broker._worker_slots.append(WorkerSlot(0))  # a real process
     try:
         pool.broker.tick(pool.loop.clock())
         assert pool.broker.pids == []
-        pool.submit(b"{}")
+        assert not pool.broker.start()
         pool.broker.tick(pool.loop.clock())
         assert len(pool.broker.pids) == 1
+        assert not pool.broker.start(), "the process runs, but cannot take a job yet"
+        wait_for(lambda: pool.loop.turn(pool) or pool.broker.start(), "the worker")
+        pool.submit(b"{}")
         wait_for(lambda: pool.loop.turn(pool) or pool.done, "the worker's result")
     finally:
         pool.close()

@@ -7,13 +7,19 @@ from prometheus_client import CollectorRegistry
 
 from es.codec import Batch, BatchStamp
 from nodes.rooms import wire
+from nodes.rooms.principals import principal
 from nodes.rooms.server.frontend_core import ProgramNameMismatch
 from nodes.rooms.server.metrics import LEGS, PATTERNS, TERMS_SHOWN_MAX, ServerMetrics
 from nodes.rooms.wire.schema import SERVER_STATUSES, Res
 from nodes.transport.encoding import Encoding, parse
 from ops.lab.sim.small_rooms_config import HOLD_MS
 from projections.rooms.commands import Answer, Proposal, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.domain.attribution import COMMAND, Attribution
 from tests.unit.nodes.rooms.server.simulated_frontend import ACK, ENDPOINTS, SOL, SimulatedFrontend, msgpack
+
+ACTIVATION = ChangeDirectory("activate", DirectoryActivated(), "operator")
 
 
 @pytest.fixture
@@ -47,6 +53,35 @@ def test_one_round_trip_request_gets_one_result_and_one_latency_sample(
     assert legs == {"sol_prop": 0, "ack_res": 0, "sol_res": 1}
     assert value("aulario_results_total", {"status": "ACCEPTED", "pattern": pattern, "faculty": "other"}) == 1
     assert value("aulario_duplicates_total") == 0
+
+
+def test_request_does_not_wait_for_workers_that_are_still_starting(frontend):
+    frontend.has_workers = False
+    frontend.send(msgpack(SOL, SOL._replace(transaction_id="second")), pattern="lbb")
+    [(_, proposals)] = frontend.replies()
+    assert [proposal.transaction_id for proposal in proposals] == [SOL.transaction_id, "second"]
+    assert frontend.jobs == []
+
+
+@pytest.mark.parametrize("has_keys", [True, False])
+def test_direct_results_count_each_request_of_a_command_once(frontend, has_keys):
+    def send(sender, transaction_id, attribution, **fields):
+        request = SOL._replace(transaction_id=transaction_id, accept=True, attribution=attribution, **fields)
+        frontend.send(msgpack(request), peer=principal(sender) if has_keys else None)
+
+    frontend.servers.run(lambda: frontend.core._replica.submit(None, "rooms", ACTIVATION, frontend.servers.now))
+    ana = Attribution("ana", COMMAND)
+    send("faculty:3", "through the faculty", None)
+    send("web:a", "from a page", None, by_name=True)
+    for transaction_id in "first", "second", "first", "second":
+        send("operator:local", transaction_id, ana, by_name=True)
+    send("operator:local", "too many", ana, by_name=True, classrooms=900)
+    send("operator:local", "first", ana, by_name=True, classrooms=1)
+    statuses = [result.status for _, results in frontend.replies() for result in results]
+    assert statuses == ["ACCEPTED"] * 6 + ["DENIED", "INVALID"]
+    [metric] = [metric for metric in frontend.metrics.collect() if metric.name == "aulario_direct_results"]
+    counts = {sample.labels["status"]: sample.value for sample in metric.samples if sample.value}
+    assert counts == {"ACCEPTED": 2, "DENIED": 1, "INVALID": 1}
 
 
 def test_ack_without_a_faculty_id_uses_the_faculty_of_its_connection(frontend: SimulatedFrontend) -> None:
