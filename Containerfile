@@ -5,14 +5,12 @@ ARG BASE=python:3.12-slim
 FROM ${BASE} AS build
 ENV PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 WORKDIR /src
-COPY requirements.lock requirements-dev.lock ./
+COPY requirements.lock requirements-build.lock ./
 RUN python3 -m venv /opt/aulario \
  && /opt/aulario/bin/pip install --require-hashes --only-binary :all: -r requirements.lock
 # Left to itself, pip would download an unpinned build backend.
 RUN python3 -m venv /opt/build \
- && awk '/^[a-z]/ { keep = /^(hatchling|packaging|pathspec|pluggy|tomlkit|trove-classifiers)==/ } keep' \
-        requirements-dev.lock > build.lock \
- && /opt/build/bin/pip install --require-hashes --only-binary :all: -r build.lock
+ && /opt/build/bin/pip install --require-hashes --only-binary :all: -r requirements-build.lock
 COPY . .
 RUN /opt/build/bin/hatchling build --target wheel \
  && /opt/aulario/bin/pip install --no-index --no-deps dist/*.whl
