@@ -29,6 +29,7 @@ def test_after(server):
 """
 
 
+@pytest.mark.slow
 def test_hung_test_fails_and_only_its_own_processes_are_killed(tmp_path):
     (tmp_path / "test_hung.py").write_text(HUNG_TEST)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "pytest_timeout", "-p", "tests.timeouts"]

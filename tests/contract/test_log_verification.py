@@ -133,6 +133,7 @@ def test_verification_detects_a_flipped_bit_in_a_record(path: Path) -> None:
         LmdbLog.open(path)
 
 
+@pytest.mark.slow
 def test_random_bit_flip_is_detected_or_harmless(tmp_path: Path) -> None:
     rng = random.Random(17)
     path = store_log(tmp_path / "log", chain(12, events=2, body_bytes=150))
@@ -158,6 +159,7 @@ def test_verification_detects_a_truncated_file(path: Path, kept_fraction: float)
         verify_in_child(path)
 
 
+@pytest.mark.slow
 def test_verification_detects_a_zeroed_page(path: Path) -> None:
     original_bytes = (path / DATA_FILE).read_bytes()
     detected_count = 0

@@ -47,6 +47,7 @@ def large_page_host(request: pytest.FixtureRequest, tmp_path: Path) -> Machine:
     return run
 
 
+@pytest.mark.slow
 def test_log_created_with_large_pages_works_with_both_page_sizes(large_page_host: Machine, tmp_path: Path) -> None:
     large_page_host("ops", "init", "--dir", tmp_path / "cluster")
     log = tmp_path / "cluster" / "server-a"
@@ -54,6 +55,7 @@ def test_log_created_with_large_pages_works_with_both_page_sizes(large_page_host
     _check_usable_on_both_hosts(large_page_host, log)
 
 
+@pytest.mark.slow
 def test_log_moved_to_a_host_with_large_pages_works_with_both_page_sizes(
     large_page_host: Machine, tmp_path: Path
 ) -> None:

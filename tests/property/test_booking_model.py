@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from tests.property.bookings import edits
 from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, play
 
@@ -11,6 +13,7 @@ SEEDS = (*range(20), 100826, 101047, 101073)
 """The last three reach rare cases: a series that ends in a break, a moved meeting, and a room used by another term."""
 
 
+@pytest.mark.slow
 def test_random_booking_operations_match_the_reference_model():
     succeeded = Counter()
     for seed in SEEDS:
@@ -20,6 +23,7 @@ def test_random_booking_operations_match_the_reference_model():
     assert set(succeeded) == set(WEIGHTS), "some kinds of operation never succeed, so they are not tested"
 
 
+@pytest.mark.slow
 def test_ten_edits_of_one_booking_match_the_reference_model():
     succeeded = Counter()
     for seed in range(2 * len(edits.STORED_BOOKINGS)):

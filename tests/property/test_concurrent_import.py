@@ -117,6 +117,7 @@ def check_import(seed, in_order):
     return list(concurrent) != list(one_by_one), bool(preview.planned)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_order", [True, False])
 @pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 300), marks=pytest.mark.prove)], ids=len)
 def test_concurrent_import_gives_the_same_results_as_a_sequential_import(seeds, in_order):

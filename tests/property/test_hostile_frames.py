@@ -33,6 +33,7 @@ def tracing_memory() -> Any:
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(frames)
 def test_fuzzed_frame_is_rejected_or_decodes_to_a_valid_message(frame: bytes) -> None:
@@ -40,6 +41,7 @@ def test_fuzzed_frame_is_rejected_or_decodes_to_a_valid_message(frame: bytes) ->
         check(decoder, frame)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("decoder", DECODERS, ids=lambda decoder: decoder.name)
 def test_crafted_frame_is_handled_with_bounded_work_and_memory(decoder: Decoder, crafted_frames: list[bytes]) -> None:
     for frame in crafted_frames:
@@ -49,6 +51,7 @@ def test_crafted_frame_is_handled_with_bounded_work_and_memory(decoder: Decoder,
             check_cost(decoder, frame)
 
 
+@pytest.mark.slow
 def test_generators_produce_a_valid_frame_for_every_decoder() -> None:
     """Otherwise the fuzzing would only exercise the check of the first byte."""
     waiting_decoders = set(DECODERS)

@@ -62,6 +62,7 @@ def check_import(seed):
     return planned.assigned_count - in_order.assigned_count
 
 
+@pytest.mark.slow
 def test_planner_assigns_every_row_that_a_file_order_import_assigns():
     assert sum(map(check_import, range(40))) > 0
 

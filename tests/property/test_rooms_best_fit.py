@@ -42,6 +42,7 @@ def rank(catalog: Catalog, requirements: Requirements, positions: tuple[int, ...
     return unmet_wishes, spans_buildings, tie_breaker
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(CATALOGS, st.integers(0, 255), COUNTS, REQUIREMENTS)
 def test_best_fit_equals_the_best_choice_of_an_exhaustive_search(
@@ -119,6 +120,7 @@ def test_unsatisfiable_requirements_are_reported_with_the_nearest_match(
     assert why_no_room_fits(LABELLED, *counts, requirements) == sentence
 
 
+@pytest.mark.slow
 @given(CATALOGS, REQUIREMENTS)
 def test_available_rooms_are_the_suitable_free_rooms(catalog: Catalog, requirements: Requirements) -> None:
     assert available_rooms(catalog, catalog.every, requirements) == rooms_suitable_for(catalog, requirements)

@@ -146,11 +146,13 @@ def check_history(seed, history_type=DatedHistory):
     return counts + Counter(f"{entry.type} {entry.version}" for entry in dated_history.driver.events())
 
 
+@pytest.mark.slow
 def test_random_histories_are_consistent():
     counts = sum(map(check_history, SEEDS), Counter())
     assert min(counts[kind] for kind in ("amended", "limited", "whole", "undone")) >= len(SEEDS)
 
 
+@pytest.mark.slow
 def test_random_histories_of_running_terms_are_consistent():
     counts = sum((check_history(seed, RunningTermHistory) for seed in SEEDS[:4]), Counter())
     assert all(counts[kind] for kind in ("Reserved 6", "Denied 6", "Released 2", "Corrected 3", "undone"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -19,6 +20,7 @@ ANY_TEXT = st.text(max_size=3) | st.just("\ud800") | st.just("x" * 300)
 ANY_INT = st.integers() | st.integers(-1, 5)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(STEPS, COMMANDS)
 @example([], Reserve("a", 1, "F", 1, "P", "2025-2", 0, 1, fit=Requirements()))
@@ -91,6 +93,7 @@ def check_proposal_is_held_until_its_deadline_and_no_longer(steps: list[Any]) ->
             assert in_time.answer.classrooms == answer.classrooms
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(
     STEPS,

@@ -222,6 +222,7 @@ def check_explanations(case, plan, used, move):
             assert not space(case, shifted, room) & used
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("move", [False, True])
 @pytest.mark.parametrize("is_dated", [False, True])
 def test_plans_agree_with_exhaustive_search(move, is_dated):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -30,6 +31,7 @@ def positions(catalog: Catalog, rooms: int) -> set[int]:
     return {position for position in range(len(catalog.ids)) if rooms >> position & 1}
 
 
+@pytest.mark.slow
 @given(CATALOGS, FREE, COUNTS, st.booleans())
 @example(CAMPUS, CAMPUS.every, (4, 2), False)
 @example(CAMPUS, CAMPUS.every, (5, 9), True)
@@ -59,6 +61,7 @@ def test_selection_is_valid_and_complete_exactly_when_enough_rooms_are_free(
         assert len(selection.classrooms) + len(selection.mobile) == len(open_classrooms)
 
 
+@pytest.mark.slow
 @given(CATALOGS, FREE, COUNTS)
 def test_policy_uses_the_first_building_that_fits_the_whole_request(
     catalog: Catalog, free: int, counts: tuple[int, int]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -53,6 +54,7 @@ def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: 
     return driver
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(SMALL_QUOTAS, FLOODS)
 def test_flooding_faculty_cannot_block_another_faculty(bounds: Quotas, floods: list[Any]) -> None:
@@ -65,6 +67,7 @@ def test_flooding_faculty_cannot_block_another_faculty(bounds: Quotas, floods: l
     assert replayed.inventory.shares.to_plain() == driver.machine.inventory.shares.to_plain()
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(SMALL_QUOTAS, FLOODS)
 def test_flooding_program_cannot_block_another_program_of_its_faculty(bounds: Quotas, floods: list[Any]) -> None:

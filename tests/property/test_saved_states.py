@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import msgpack
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -65,12 +66,14 @@ def check_state_resumes_from_a_snapshot(driver: Driver, cut: int, commands: list
     assert restored.next_deadline() == driver.machine.next_deadline()
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(histories.STEPS, CUT, st.lists(histories.COMMANDS | histories.CLOSINGS, max_size=10))
 def test_rooms_state_resumes_from_a_snapshot(steps: list[Any], cut: int, commands: list[Any]) -> None:
     check_state_resumes_from_a_snapshot(histories.play(steps), cut, commands)
 
 
+@pytest.mark.slow
 def test_history_with_every_event_kind_resumes_from_a_snapshot_at_any_batch() -> None:
     driver = full_history()
     machine = driver.machine.fresh()

@@ -290,6 +290,7 @@ class Story:
         return self.done
 
 
+@pytest.mark.slow
 def test_bookings_follow_the_list_and_nothing_made_by_hand_is_lost():
     done = sum((Story(seed).run() for seed in range(30)), Counter())
     assert done.keys() >= OPERATIONS

@@ -25,6 +25,7 @@ def workers_of(pid: int) -> list[int] | None:
     return [int(child) for child in children] if len(children) == JOBS else None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "code"),
     [(signal.SIGINT, INTERRUPTED), (signal.SIGTERM, INTERRUPTED), (signal.SIGKILL, -signal.SIGKILL)],

@@ -29,6 +29,7 @@ SEEDS_PER_LOAD = 20
 CHUNK = 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "first_seed", [0, *(pytest.param(first, marks=pytest.mark.prove) for first in range(CHUNK, SEEDS_PER_LOAD, CHUNK))]
 )
@@ -42,6 +43,7 @@ def test_every_invariant_holds_in_every_schedule(load: str, first_seed: int) -> 
         assert totals.faults >= FAULTS_MIN == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("load", ONE_ROUND_TRIP_LOADS)
 def test_every_invariant_holds_with_one_round_trip(load: str, monkeypatch: pytest.MonkeyPatch) -> None:
     workloads = {seed: ONE_ROUND_TRIP_LOADS[load](seed) for seed in range(6)}
@@ -58,6 +60,7 @@ def test_every_invariant_holds_with_one_round_trip(load: str, monkeypatch: pytes
     assert was_proposed == ({False, True} if load == FACULTIES else {False}), "only older servers still propose"
 
 
+@pytest.mark.slow
 def test_directory_workload_makes_every_change_and_loses_every_race(monkeypatch: pytest.MonkeyPatch) -> None:
     machines, new_workload = LOADS[DIRECTORY]
     workloads = {seed: new_workload(seed) for seed in range(6)}
@@ -80,6 +83,7 @@ def test_schedule_that_once_exposed_a_bug_passes(regression: Regression) -> None
     run_schedule(regression.schedule)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("load", LOADS)
 def test_same_seed_gives_the_same_trace_and_outcome(load: str) -> None:
     traces: list[list[str]] = [[], []]
@@ -97,6 +101,7 @@ def test_different_seed_or_draw_gives_a_different_trace() -> None:
     assert len(traces) == 3
 
 
+@pytest.mark.slow
 def test_parallel_run_gives_the_same_totals_as_a_single_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suite, "SEEDS_PER_TASK", 2)
     seeds = range(5)  # two full tasks and a partial one

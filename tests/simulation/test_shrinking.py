@@ -46,6 +46,7 @@ def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: s
     assert run_with_trace(shrunk_run.schedule, mutant) == shrunk_run
 
 
+@pytest.mark.slow
 def test_command_prints_the_shrunk_violation_with_a_replay_command(monkeypatch: pytest.MonkeyPatch) -> None:
     mutant = MUTANTS[1]
     schedule = failing(mutant)
@@ -77,6 +78,7 @@ def test_printed_replay_command_reproduces_the_trace() -> None:
     assert "\n".join(shrunk_run.trace) in result.stdout
 
 
+@pytest.mark.slow
 def test_shrinking_respects_its_run_and_time_limits() -> None:
     assert shrink_schedule(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, runs_max=3, seconds_max=math.inf).runs == 3
     result = shrink_schedule(failing(MULTI_FAULT_MUTANT), MULTI_FAULT_MUTANT, seconds_max=0.0)

@@ -84,6 +84,7 @@ def test_name_with_a_default_ignorable_character_is_invalid() -> None:
                 assert not is_name(text) and find_name_error(text) is not None, f"U+{code:04X}"
 
 
+@pytest.mark.slow
 def test_is_name_and_name_fault_agree_on_every_character() -> None:
     """The fast path in is_name assumes that text below U+0300 is composed and visible."""
     for char in ASSIGNED_CHARACTERS:

@@ -5,6 +5,8 @@ import subprocess
 import sys
 import time
 
+import pytest
+
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
@@ -28,6 +30,7 @@ def pauses(log_file):
     return int(subprocess.run(command, cwd=REPOSITORY, capture_output=True, timeout=WITHIN_S, check=True).stdout)
 
 
+@pytest.mark.slow
 def test_background_work_pauses_more_often_if_the_log_was_written_recently(tmp_path):
     log_file = tmp_path / "data.mdb"
     log_file.touch()

@@ -26,6 +26,7 @@ def test_complete_value_is_decoded(value: object) -> None:
     assert unpack_single_value(packed) == value
 
 
+@pytest.mark.slow
 @given(PLAIN, st.data())
 def test_truncated_value_or_trailing_bytes_are_rejected(value: object, data: st.DataObject) -> None:
     packed = msgpack.packb(value)

@@ -37,6 +37,7 @@ def test_imported_room_list_round_trips_through_the_catalog_file(tmp_path: Path)
     assert load_catalog(path).rows == room_list.catalog.rows
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("has_error", "note"), [(True, "cell B2"), (False, "no room is named 1.10")])
 def test_configured_xlsx_catalog_keeps_the_room_ids_of_earlier_releases(tmp_path, has_error, note):
     def change(book, sheet):

@@ -257,6 +257,7 @@ def test_unusable_file_is_rejected_with_the_reason(data: bytes, message: str) ->
     assert message in str(raised.value)
 
 
+@pytest.mark.slow
 def test_sheet_with_a_very_distant_cell_is_rejected() -> None:
     """Not a parameter of the previous test, because building the file takes a second."""
     data = workbook([["a"]], change=lambda _, sheet: sheet.write(1_048_575, 16_383, "b"))
@@ -454,6 +455,7 @@ NAMES = (
 )
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(NAMES, st.sampled_from(["classroom", "lab"]), NAMES, st.integers(0, 10_000)), min_size=1),
     st.permutations(["id", "kind", "building", "seats", "name", "type"]),

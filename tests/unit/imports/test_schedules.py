@@ -124,6 +124,7 @@ def test_one_column_per_weekday_layout_is_parsed_in_other_languages(titles):
     assert results(imported) == ["MO 08:00-10:00, WE 10:00-12:00", "TU 08:00-10:00, FR 14:00-16:00"]
 
 
+@pytest.mark.slow
 def test_english_and_spanish_files_do_not_load_babel():
     script = (
         "import sys; from nodes.imports.times.time_parser import MeetingTimeParser as Parser;"

@@ -21,6 +21,7 @@ from ops.terminal.exit_codes import CommandExit
 from tests.unit.imports.files import workbook
 
 
+@pytest.mark.slow
 def test_long_text_file_takes_little_more_memory_than_its_text():
     data = ("Room;Seats\n" + "Salón;30\n" * 200_000).encode("cp1252")
     tracemalloc.start()

@@ -149,6 +149,7 @@ def test_zero_width_joiners_are_kept_in_words_and_other_invisible_characters_dro
     assert not any(map(is_name, ["a\u200cb", f"\u200c{persian}", "ب\u200c\u200cن", "ب \u200cن"]))
 
 
+@pytest.mark.slow
 def test_the_row_limit_does_not_count_the_header():
     def rooms(count):
         return b"Rooms of the campus\nRoom;Seats\n" + b";\t1\n" * (count - 1) + b"A;1\n"

@@ -217,6 +217,7 @@ def test_key_file_that_failed_to_open_is_retried_on_refresh(tmp_path: Path, monk
     assert (allow_list.all(), len(allow_list.problems)) == ((key,), 0)
 
 
+@pytest.mark.slow
 def test_too_many_key_files_disable_the_allow_list(tmp_path: Path) -> None:
     allow(tmp_path, WITNESS)
     for i in range(ALLOWED_FILES_MAX):

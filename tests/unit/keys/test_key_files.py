@@ -245,6 +245,7 @@ def test_revoking_removes_one_or_all_keys_of_only_that_principal(tmp_path: Path)
     assert remove_from_allow_list(tmp_path / "none", server("a")) == ()
 
 
+@pytest.mark.slow
 def test_full_allow_list_refuses_a_new_key(tmp_path: Path) -> None:
     public = new_keys(WITNESS, CREATED).public
     add_to_allow_list(tmp_path, public)

@@ -276,6 +276,7 @@ def test_key_files_created_by_root_belong_to_the_directory_owner(tmp_path: Path)
     assert set(owners.values()) == {54_321}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keep_old", [False, True])
 def test_killed_rotation_leaves_a_secret_that_matches_the_allow_list(tmp_path: Path, keep_old: bool) -> None:
     """At every kill point either the old or the new key is in use, and the next rotation succeeds."""
@@ -293,6 +294,7 @@ def test_killed_rotation_leaves_a_secret_that_matches_the_allow_list(tmp_path: P
     assert kept_old_key == {False, True}
 
 
+@pytest.mark.slow
 def test_killed_key_creation_leaves_either_no_keys_or_valid_keys(tmp_path: Path) -> None:
     make_keys(tmp_path / "sound", server("a"), let_in=True)
     had_keys = set()

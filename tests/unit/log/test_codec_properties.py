@@ -39,12 +39,14 @@ def with_lists(body: Any) -> Any:
     return [with_lists(item) for item in body] if isinstance(body, tuple) else body
 
 
+@pytest.mark.slow
 @given(batches())
 def test_batch_round_trips(batch: Batch) -> None:
     assert decode_batch(batch.data) == batch
     assert batch.last_seq - batch.first_seq + 1 == len(batch.entries)
 
 
+@pytest.mark.slow
 @given(batches())
 def test_encoding_is_canonical_and_the_same_for_lists_and_tuples(batch: Batch) -> None:
     assert is_canonical(batch)
@@ -52,6 +54,7 @@ def test_encoding_is_canonical_and_the_same_for_lists_and_tuples(batch: Batch) -
     assert encode_batch(batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, list_entries).data == batch.data
 
 
+@pytest.mark.slow
 @given(batches(), st.data())
 def test_changing_a_byte_changes_the_hash_or_fails_to_decode(batch: Batch, data: st.DataObject) -> None:
     position = data.draw(st.integers(0, len(batch.data) - 1))
@@ -65,6 +68,7 @@ def test_changing_a_byte_changes_the_hash_or_fails_to_decode(batch: Batch, data:
     assert decoded[:5] != batch[:5] or not is_canonical(decoded)
 
 
+@pytest.mark.slow
 @given(batches(), st.data())
 def test_truncated_batch_is_rejected(batch: Batch, data: st.DataObject) -> None:
     length = data.draw(st.integers(0, len(batch.data) - 1))
@@ -81,6 +85,7 @@ def test_random_bytes_decode_or_raise_a_protocol_error(data: bytes) -> None:
     assert batch.data == data
 
 
+@pytest.mark.slow
 @given(batches(), st.data())
 def test_a_mutated_structure_raises_nothing_but_a_protocol_error(batch: Batch, data: st.DataObject) -> None:
     """Mutations near the start exercise the header checks, which random bytes rarely reach."""

@@ -133,6 +133,7 @@ def test_mutated_message_decodes_or_raises_a_protocol_error(message: Message, da
     assert unpack(pack(decoded)) == decoded
 
 
+@pytest.mark.slow
 @given(st.sampled_from(sorted(messages._SCHEMA)), st.lists(JUNK, max_size=8))
 def test_random_fields_decode_or_raise_a_protocol_error(kind: str, fields: list[object]) -> None:
     try:

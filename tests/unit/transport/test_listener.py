@@ -280,6 +280,7 @@ def test_unknown_key_is_logged_with_its_fingerprint_and_address(harness: Listene
     ]
 
 
+@pytest.mark.slow
 def test_a_slow_handshake_succeeds(harness: ListenerHarness) -> None:
     peer = harness.connect(FACULTY)
     disconnects = harness.track(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
@@ -368,6 +369,7 @@ def test_connection_closed_without_a_handshake_is_counted_as_left(harness: Liste
     assert harness.refusal_counts() == {rejection_log.LEFT: 1}
 
 
+@pytest.mark.slow
 def test_authenticated_peer_that_disconnects_is_not_counted_as_refused(
     short_handshake_timeout: None, harness: ListenerHarness
 ) -> None:
@@ -521,6 +523,7 @@ def test_sockets_must_reopen_only_when_the_servers_own_key_changes(harness: List
     harness.turn_until(lambda: harness.idle.must_reopen)
 
 
+@pytest.mark.slow
 def test_listener_without_a_working_authenticator_admits_no_peer(tmp_path: Path) -> None:
     harness = ListenerHarness(tmp_path, has_authenticator=False)
     peer = harness.connect(FACULTY)

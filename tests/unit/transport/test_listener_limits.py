@@ -119,6 +119,7 @@ def test_key_with_too_many_connections_loses_only_its_own(make_harness: HarnessF
     assert harness.received[-1].session == harness.received[0].session
 
 
+@pytest.mark.slow
 def test_endless_multipart_message_closes_its_connection(make_harness: HarnessFactory) -> None:
     """libzmq delivers only complete messages, so it would buffer these parts without limit."""
     harness = make_harness(security=False)
@@ -212,6 +213,7 @@ def test_subscription_flood_is_disconnected_while_other_subscribers_continue(mak
     heartbeat_listener.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("security", [True, False])
 def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: HarnessFactory, security: bool) -> None:
     """Heartbeats are sent at the maximum rate, so that their total soon exceeds the limit for subscriptions."""
@@ -234,6 +236,7 @@ def test_subscriber_that_sends_zmtp_heartbeats_stays_connected(make_harness: Har
         assert not refused_at(harness, authorization.HEARTBEATS)
 
 
+@pytest.mark.slow
 def test_client_that_sends_only_zmtp_heartbeats_stays_connected(
     make_harness: HarnessFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -171,6 +171,7 @@ def turn_until(running: RunningProcess, condition: Callable[[], object]) -> None
     raise AssertionError("the condition was not met within 100 turns")
 
 
+@pytest.mark.slow
 def test_reopening_waits_for_a_temporarily_occupied_port(
     running: RunningProcess, block_port: Callable[..., PortBlocker]
 ) -> None:

@@ -147,6 +147,7 @@ def test_a_request_that_is_too_long_is_refused(exporter: HttpExporter, request_b
         assert connection.recv(100).startswith(b"HTTP/1.0 431 ")
 
 
+@pytest.mark.slow
 def test_client_that_trickles_bytes_is_disconnected(exporter: HttpExporter) -> None:
     """The timeout applies to the whole request, however short the pauses between bytes are."""
     with socket.create_connection(http_address(exporter.url), timeout=0.05) as connection:
@@ -162,6 +163,7 @@ def test_client_that_trickles_bytes_is_disconnected(exporter: HttpExporter) -> N
                 is_open = False
 
 
+@pytest.mark.slow
 def test_slow_clients_are_disconnected_so_that_others_are_served(exporter: HttpExporter) -> None:
     address = http_address(exporter.url)
     slow_connections = [socket.create_connection(address, timeout=WITHIN_S) for _ in range(CONNECTIONS_MAX)]
@@ -175,6 +177,7 @@ def test_slow_clients_are_disconnected_so_that_others_are_served(exporter: HttpE
             connection.close()
 
 
+@pytest.mark.slow
 def test_silent_connections_are_closed_even_beyond_the_connection_limit(exporter: HttpExporter) -> None:
     address = http_address(exporter.url)
     silent_connections = [socket.create_connection(address, timeout=WITHIN_S) for _ in range(CONNECTIONS_MAX + 4)]

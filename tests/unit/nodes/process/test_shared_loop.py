@@ -70,6 +70,7 @@ def test_deadline_of_one_member_is_met_while_another_is_busy(
     assert first.turns[-1].boot_us >= due_us
 
 
+@pytest.mark.slow
 def test_message_is_read_even_if_another_call_reset_the_sockets_readiness(members):
     loop, (first, _), shared_participant = members
     received = []

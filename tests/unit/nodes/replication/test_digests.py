@@ -77,6 +77,7 @@ def primary() -> Iterator[Primary]:
         yield primary
 
 
+@pytest.mark.slow
 def test_digest_covers_the_state_at_the_digest_point_and_is_resent(primary: Primary) -> None:
     head = primary.driver.replica.node.chain.head
     primary.reach_point()
@@ -89,6 +90,7 @@ def test_digest_covers_the_state_at_the_digest_point_and_is_resent(primary: Prim
     assert primary.turn() == [expected]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_equal", [True, False])
 def test_the_fork_is_confirmed_only_by_an_equal_digest(primary: Primary, is_equal: bool) -> None:
     primary.reach_point()
@@ -101,6 +103,7 @@ def test_the_fork_is_confirmed_only_by_an_equal_digest(primary: Primary, is_equa
     assert confirmations == ([own.seq] if is_equal else [])
 
 
+@pytest.mark.slow
 def test_an_unchanged_state_is_not_hashed_again(primary: Primary) -> None:
     primary.driver.run_for(SMALL_LOG_INTERVAL_US / 1_000)
     primary.await_child()
@@ -133,6 +136,7 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
     assert [digest.hash for digest in primary.turn()] == ([speculative_head.hash] if commits else [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "why"),
     [

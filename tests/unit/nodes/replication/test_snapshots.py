@@ -205,6 +205,7 @@ class ChangedLedger(Ledger):
         assert plain[2] == "new"
 
 
+@pytest.mark.slow
 def test_a_snapshot_that_restore_rejects_is_ignored_and_replaced(
     config: ClusterConfig, log: LmdbLog, files: SnapshotFiles
 ) -> None:

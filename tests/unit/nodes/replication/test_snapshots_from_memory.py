@@ -89,6 +89,7 @@ def server(tmp_path, monkeypatch):
             yield server
 
 
+@pytest.mark.slow
 def test_confirmed_forks_write_successive_snapshots(server):
     fed = 0
     for seq in 12, 25:
@@ -102,6 +103,7 @@ def test_confirmed_forks_write_successive_snapshots(server):
         server.assert_snapshots_equal_a_replay_to(seq)
 
 
+@pytest.mark.slow
 def test_an_unconfirmed_fork_writes_nothing(server, monkeypatch):
     monkeypatch.setattr(hashing_process, "CONFIRMED_WITHIN_S", 0.1)
     server.snapshots.on_committed(server.batches[:10])
@@ -113,6 +115,7 @@ def test_an_unconfirmed_fork_writes_nothing(server, monkeypatch):
     server.assert_written_from_the_log()
 
 
+@pytest.mark.slow
 def test_a_corrupted_buffer_is_not_saved(server):
     batches = server.batches[:10]
     batches[4] = batches[4]._replace(data=batches[4].data.replace(b"credit 4", b"credit X"))
@@ -124,6 +127,7 @@ def test_a_corrupted_buffer_is_not_saved(server):
     server.assert_written_from_the_log()
 
 
+@pytest.mark.slow
 def test_corrupted_fields_of_a_recent_batch_are_not_saved(server):
     server.snapshots.on_committed(server.batches[:10])
     server.batches[11] = server.batches[11]._replace(ts_us=123)
@@ -133,6 +137,7 @@ def test_corrupted_fields_of_a_recent_batch_are_not_saved(server):
     server.assert_snapshots_equal_a_replay_to(12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cause", ["overflow", "restart", "no digest point"])
 def test_snapshots_come_from_the_log_if_no_fork_can_write_them(server, monkeypatch, cause):
     if cause == "overflow":

@@ -18,6 +18,7 @@ BATCHES = 40_000
 """Enough that reading takes much longer than the progress interval set below."""
 
 
+@pytest.mark.slow
 def test_server_logs_its_progress_while_reading_the_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.verify.HEARD_EVERY_MS", 10)
     config = single_host_config(tmp_path, cluster_id="campus", faculties=0)

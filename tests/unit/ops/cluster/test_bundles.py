@@ -118,6 +118,7 @@ def test_a_directory_with_data_is_refused(home):
     assert_refused(home, ["join", "a.bundle", "--dir", "b"], "already has data")
 
 
+@pytest.mark.slow
 def test_a_join_that_fails_halfway_leaves_nothing(home):
     (home / "empty").mkdir()
     before = files_in(home)
@@ -181,6 +182,7 @@ def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
         assert allowed_in(home / name) == kept | set(secrets_in(home / "new").values())
 
 
+@pytest.mark.slow
 def test_only_the_latest_keys_file_is_accepted(home):
     run(home, "replace-machine", "b", "--dir", "a")
     (home / "b.keys").rename(home / "first.keys")

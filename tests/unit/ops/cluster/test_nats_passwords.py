@@ -52,6 +52,7 @@ def test_an_invalid_url_is_not_quoted(tmp_path: Path, urls: str) -> None:
     assert SECRET not in str(error.value)
 
 
+@pytest.mark.slow
 def test_commands_and_backups_mask_the_password(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     directory, port = tmp_path / "cluster", find_free_base_port()
     assert aulario("init", "--dir", directory, "--base-port", port, "--faculties", 0).returncode == 0

@@ -45,6 +45,7 @@ def allocations(home, directory):
     return [json.loads(line) for line in run(home, "allocations", "--dir", directory, "-o", "json").stdout.splitlines()]
 
 
+@pytest.mark.slow
 def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(backed_up):
     home = backed_up.home
     old_cluster_id = read_completion_marker(home / "backup").cluster_id
@@ -58,11 +59,13 @@ def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(bac
     assert len(allocations(home, "whole")) == 2
 
 
+@pytest.mark.slow
 def test_restore_at_a_time(backed_up):
     run(backed_up.home, "restore", "backup", "--dir", "early", "--at", "1970-01-02 00:00Z")
     assert [row["transaction_id"] for row in allocations(backed_up.home, "early")] == ["t1"]
 
 
+@pytest.mark.slow
 def test_impossible_restores_create_nothing(backed_up):
     batch = next(batch for batch in backed_up.batches if len(batch.entries) > 1)
     restore = ["restore", "backup", "--dir", "new"]
@@ -71,6 +74,7 @@ def test_impossible_restores_create_nothing(backed_up):
     assert_refused(backed_up.home, [*restore, A], "one address for each of the servers")
 
 
+@pytest.mark.slow
 def test_a_cluster_on_one_machine_is_restored_to_three(backed_up):
     home = backed_up.home
     run(home, "restore", "backup", "--dir", "new", A, B, WITNESS)
@@ -86,6 +90,7 @@ def test_a_cluster_on_one_machine_is_restored_to_three(backed_up):
     assert allowed_in(home / "a").isdisjoint(secrets_in(home / "new").values())
 
 
+@pytest.mark.slow
 def test_program_ids_are_rebuilt_from_the_log_if_the_backup_lacks_them(backed_up):
     home = backed_up.home
     shutil.rmtree(home / "backup/programs")
@@ -94,6 +99,7 @@ def test_program_ids_are_rebuilt_from_the_log_if_the_backup_lacks_them(backed_up
     assert registry["programs"] == {row["program"]: row["program_id"] for row in allocations(home, "new")}
 
 
+@pytest.mark.slow
 def test_a_key_revoked_between_two_backups_is_not_restored(backed_up):
     home = backed_up.home
     for name in ("kept", "revoked"):

@@ -34,6 +34,7 @@ def test_table_has_the_primary_in_its_own_column(field: str) -> None:
     assert (row["role"], row["primary"]) == (None, "a")
 
 
+@pytest.mark.slow
 def test_unresponsive_process_that_holds_its_data_lock_is_shown_as_silent(history: Path) -> None:
     (history / "faculty-1").mkdir(exist_ok=True)
     names = "server-a", "witness", "faculty-1"

@@ -156,6 +156,7 @@ def test_restore_is_advised_only_if_a_replacement_would_be_refused(cluster, in_s
     assert ("aulario replace-" in cluster.warnings()) != needs_restore
 
 
+@pytest.mark.slow
 def test_idle_primary_without_backup_and_witness_cannot_commit(cluster):
     cluster.reports["server-b"]["unreachable"] = {"server-a": [cluster.config.server("a").repair]}
     assert "cannot commit" not in cluster.warnings()
@@ -173,6 +174,7 @@ def test_new_witness_names_the_servers_that_it_waits_for(cluster):
     assert "replace" not in cluster.warnings()
 
 
+@pytest.mark.slow
 def test_witness_that_was_joined_again_must_be_replaced(cluster):
     cluster.reports["witness"].update(epoch=0, in_sync=[], bootstrap={"missing": ["a", "b"], "registered": ["a"]})
     assert "aulario replace-witness" in cluster.warnings()
@@ -186,6 +188,7 @@ def test_servers_that_were_all_joined_again_need_a_restore(cluster):
     assert "aulario restore" in cluster.warnings()
 
 
+@pytest.mark.slow
 def test_required_web_interface_that_is_down_fails_the_wait(cluster):
     cluster.stop("web-b")
     result = cluster.status("--wait", "1")
@@ -194,6 +197,7 @@ def test_required_web_interface_that_is_down_fails_the_wait(cluster):
     assert "replace" not in result.stderr
 
 
+@pytest.mark.slow
 def test_web_interface_that_is_not_ready_reports_why(cluster):
     cluster.reports["web-a"].update(ready=False, waits_for="its server is behind")
     result = cluster.status("--wait", "1")

@@ -127,6 +127,7 @@ def test_process_without_the_cluster_id_is_reported_as_foreign(config: ClusterCo
     assert (second["alive"], second["foreign"]) == (True, None)
 
 
+@pytest.mark.slow
 def test_status_shows_another_clusters_process_on_the_same_port_as_foreign(tmp_path: Path) -> None:
     base_port, stderr_file = find_free_base_port(), tmp_path / "said"
     for name in ("one", "two"):

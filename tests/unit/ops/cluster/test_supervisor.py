@@ -62,6 +62,7 @@ def alive(pid: int) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_killed_child_can_be_revived(supervised: SupervisedWitness) -> None:
     supervisor = supervised.supervisor
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
@@ -73,6 +74,7 @@ def test_killed_child_can_be_revived(supervised: SupervisedWitness) -> None:
     assert supervisor.pids()["witness"] != first
 
 
+@pytest.mark.slow
 def test_child_death_ends_the_readiness_wait_without_a_restart(supervised: SupervisedWitness) -> None:
     supervisor = supervised.supervisor
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
@@ -87,6 +89,7 @@ def test_child_death_ends_the_readiness_wait_without_a_restart(supervised: Super
 LIMIT_S = 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("event", "is_waited_for"), [(READING, True), ("waiting", False)])
 def test_child_that_logs_replay_progress_extends_the_readiness_timeout(
     supervised: SupervisedWitness, event: str, is_waited_for: bool
@@ -108,6 +111,7 @@ def test_child_that_logs_replay_progress_extends_the_readiness_timeout(
             supervisor.await_ready(reads, LIMIT_S)
 
 
+@pytest.mark.slow
 def test_restart_brings_back_a_killed_child(supervised: SupervisedWitness) -> None:
     supervisor = supervised.supervisor
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
@@ -144,6 +148,7 @@ def test_restart_backoff_doubles_and_resets_after_a_long_run() -> None:
     assert next_restart_delay_s(2, lived_s=4) == 4
 
 
+@pytest.mark.slow
 def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path) -> None:
     (cluster / "server-a" / "data.mdb").write_bytes(b"no log")
     started: list[Mapping[str, int]] = []
@@ -169,6 +174,7 @@ def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path)
         supervisor.stop()
 
 
+@pytest.mark.slow
 def test_failed_restart_is_reported_and_retried(cluster: Path) -> None:
     """This imitates a full disk, on which neither the child's log nor the process list can be written."""
     logs, pid_file = cluster / "logs", cluster / "processes"
@@ -209,6 +215,7 @@ def until(attempt: Callable[[], list[str]]) -> list[str]:
     return result
 
 
+@pytest.mark.slow
 def test_stop_ends_even_a_frozen_child(supervised: SupervisedWitness) -> None:
     supervisor = supervised.supervisor
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
@@ -219,6 +226,7 @@ def test_stop_ends_even_a_frozen_child(supervised: SupervisedWitness) -> None:
     assert "witness stopped" in supervised.log.read_text(), "it was asked to stop, not only killed"
 
 
+@pytest.mark.slow
 def test_startup_failure_passes_on_the_childs_message_and_exit_code(cluster: Path) -> None:
     endpoint = config_in_force(cluster).witness.endpoint.removeprefix("tcp://")
     with socket.create_server(http_address(f"http://{endpoint}")):
@@ -233,6 +241,7 @@ def test_startup_failure_passes_on_the_childs_message_and_exit_code(cluster: Pat
     assert "\n" not in str(raised.value)
 
 
+@pytest.mark.slow
 def test_a_child_dies_with_its_parent(cluster: Path) -> None:
     code = (
         "import sys, time\n"

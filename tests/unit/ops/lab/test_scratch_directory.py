@@ -20,6 +20,7 @@ RESERVE_PORTS = (
 )
 
 
+@pytest.mark.slow
 def test_ports_reserved_by_another_process_are_not_reused(monkeypatch: pytest.MonkeyPatch) -> None:
     """The ports must be avoided although nothing listens on them yet."""
     with subprocess.Popen(

@@ -90,6 +90,7 @@ def test_the_dashboard_link_names_the_cluster_dashboard():
     assert urlsplit(DASHBOARD_URL).path == f"/d/{dashboard['uid']}"
 
 
+@pytest.mark.slow
 def test_traffic_grants_expires_and_releases_rooms_in_a_steady_state(tmp_path):
     today = NEW_YEAR_WEEK[0]
     cluster = InProcessCluster(tmp_path, today)

@@ -55,6 +55,7 @@ def test_show_refuses_other_arguments(history, arguments):
     assert (process.returncode, process.stdout) == (2, "")
 
 
+@pytest.mark.slow
 def test_follow_prints_each_event_once_whichever_server_has_it(history):
     entry = last_entry(history / "server-a")._replace(offset=0)
     command = [sys.executable, "-m", "ops.cli", "log", "tail", "-n", "1", "--follow", "-o", "json", "--dir", history]

@@ -59,6 +59,7 @@ def warning(*arguments):
     return "".join(line for line in process.stderr.splitlines() if line.startswith("warning"))
 
 
+@pytest.mark.slow
 def test_every_backup_records_and_shows_its_time(cluster, tmp_path):
     for _ in range(2):
         before_s = time.time()
@@ -103,6 +104,7 @@ def test_older_backup_without_a_time_ends_with_its_last_event(backup, tmp_path):
     assert warning("replay", older, "--at", "2025-08-08").startswith(AFTER_BACKUP)
 
 
+@pytest.mark.slow
 def test_running_cluster_covers_the_present_but_its_copy_does_not(cluster, tmp_path):
     lock = DirectoryLock(cluster / "server-b")  # as a running server does
     try:

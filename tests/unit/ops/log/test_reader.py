@@ -64,6 +64,7 @@ def following(directory: Path) -> Iterator[subprocess.Popen[str]]:
         yield process
 
 
+@pytest.mark.slow
 def test_tail_follows_a_replaced_log(history: Path) -> None:
     """This imitates a rebuild: the directory is moved away, recreated by `init` and filled by a peer."""
     data_dir = history / "server-a"
@@ -84,6 +85,7 @@ def test_tail_follows_a_replaced_log(history: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_following_ends_when_the_reader_of_stdout_has_gone(history: Path) -> None:
     with following(history / "server-a") as process:
         assert process.stdout is not None
@@ -102,6 +104,7 @@ def wait_for_exit(process: subprocess.Popen[str]) -> tuple[int, str, str]:
     return process.returncode, out, err.strip()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "code"), ENDINGS)
 def test_reader_child_exits_when_the_command_is_signaled(history: Path, number: signal.Signals, code: int) -> None:
     with following(history / "server-a") as process:
@@ -109,6 +112,7 @@ def test_reader_child_exits_when_the_command_is_signaled(history: Path, number: 
         assert wait_for_exit(process) == (code, "", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=["Ctrl-C", "SIGTERM"])
 def test_signal_to_the_process_group_ends_both_processes(history: Path, number: signal.Signals) -> None:
     with following(history / "server-a") as process:
@@ -116,6 +120,7 @@ def test_signal_to_the_process_group_ends_both_processes(history: Path, number: 
         assert wait_for_exit(process) == (INTERRUPTED, "", "")
 
 
+@pytest.mark.slow
 def test_stopped_reader_child_is_killed_on_sigterm(history: Path) -> None:
     with following(history / "server-a") as process:
         [reader] = readers_of(process.pid)
@@ -124,6 +129,7 @@ def test_stopped_reader_child_is_killed_on_sigterm(history: Path) -> None:
         assert wait_for_exit(process) == (INTERRUPTED, "", "")
 
 
+@pytest.mark.slow
 def test_sigint_ends_a_command_that_inherited_sig_ign(history: Path) -> None:
     """Shells start background commands with SIGINT ignored."""
     script = "import signal; signal.signal(signal.SIGINT, signal.SIG_IGN); from ops.cli import main; main()"
@@ -150,6 +156,7 @@ main()
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "code"), [ENDINGS[1], ENDINGS[3]])
 @pytest.mark.parametrize(
     ("condition", "target_pid"),
@@ -165,6 +172,7 @@ def test_signal_during_the_fork_ends_both_parent_and_reader_process(
     assert exit_status == code
 
 
+@pytest.mark.slow
 def test_killed_reader_child_is_not_reported_as_log_damage(history: Path) -> None:
     with following(history / "server-a") as process:
         [reader] = readers_of(process.pid)

@@ -33,6 +33,7 @@ def audit(history):
     return run
 
 
+@pytest.mark.slow
 def test_logs_are_equal_up_to_the_other_servers_checkpoint(history, audit):
     batch = batches_of(history / "server-a")[-2]
     seq = batch.last_seq
@@ -61,6 +62,7 @@ def test_log_that_is_behind_is_not_reported_as_equal(history, audit):
     assert "has signed seq 1000" in lines[0]
 
 
+@pytest.mark.slow
 def test_uncommitted_events_of_a_replaced_primary_are_no_violation(history, audit):
     uncommitted = batches_of(history / "server-a")[-1]
     code, lines, _ = audit(uncommitted, hash=bytes(32))

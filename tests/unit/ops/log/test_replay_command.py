@@ -140,6 +140,7 @@ def test_replay_and_allocations_print_the_same_output(copy, options):
     assert re.search("state digest [0-9a-f]{64}\n", replay_result.stderr)
 
 
+@pytest.mark.slow
 def test_other_commands_accept_at_and_ignore_a_newer_snapshot(cluster, tmp_path):
     data_dir, history = shutil.copytree(cluster / "server-a", tmp_path / "copy"), RequestHistory()
     with open_log_readonly(data_dir) as log:
@@ -154,6 +155,7 @@ def test_other_commands_accept_at_and_ignore_a_newer_snapshot(cluster, tmp_path)
         } == expected
 
 
+@pytest.mark.slow
 def test_a17_since_shows_the_difference_between_two_points(cluster):
     def changes(*options):
         fields = "change", "program", "before", "after", "changed", "changed_by", "change_reason"
@@ -205,6 +207,7 @@ READ_COMMANDS = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", READ_COMMANDS, ids=" ".join)
 def test_read_commands_give_the_same_result_on_cluster_copy_and_backup(cluster, copy, backup, command):
     expected = records(*command, "--dir", cluster)
@@ -213,12 +216,14 @@ def test_read_commands_give_the_same_result_on_cluster_copy_and_backup(cluster, 
         assert records(*command, *source) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("replay",), ("room", "list"), ("audit", "check"), ("log", "export")])
 def test_copy_is_readable_without_write_permission(copy, command):
     result = aulario(*command, copy.name, cwd=copy.parent, started_with=WITHOUT_ROOT_FILE_ACCESS)
     assert result.returncode == 0, result.stderr
 
 
+@pytest.mark.slow
 def test_audit_accepts_a_backup_as_path_dir_or_config(backup):
     for source in ((backup,), ("--dir", backup), ("--config", backup / "aulario.toml")):
         [findings] = records("audit", "check", *source)
@@ -234,6 +239,7 @@ def test_backup_with_an_older_log_is_reported_as_damaged(backup, tmp_path, comma
     assert (result.returncode, f"seq {RELEASED_SEQ} is missing" in result.stderr) == (4, True), result.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("program", "list"), ("room", "list"), ("room", "use"), ("room", "week")])
 def test_copy_with_several_terms_requires_the_term_option(cluster, tmp_path, command):
     driver = timetable()
@@ -246,6 +252,7 @@ def test_copy_with_several_terms_requires_the_term_option(cluster, tmp_path, com
     assert records(*command, data_dir, "--dir", cluster) == records(*command, data_dir, "--term", TERM)
 
 
+@pytest.mark.slow
 def test_copy_uses_the_time_zone_of_the_default_or_named_cluster(cluster, copy, tmp_path):
     (tmp_path / "cluster").symlink_to(cluster)
     for options, cwd in (((), tmp_path), (("--dir", cluster), copy), (("--config", cluster / "aulario.toml"), copy)):
@@ -253,6 +260,7 @@ def test_copy_uses_the_time_zone_of_the_default_or_named_cluster(cluster, copy, 
         assert f"up to seq {MOVED_SEQ}, 2025-08-04 09:30:20 America/Bogota" in result.stderr
 
 
+@pytest.mark.slow
 def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
     driver = Driver(RoomsMachine(default_catalog()), GRANTED_US)
     driver.begin_epoch()
@@ -282,6 +290,7 @@ def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
     assert replay_fields("classrooms state confirmed", "--all", "--room", C9) == [(["Turing"], "confirmed", MOVED_US)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "cause"),
     [
@@ -305,6 +314,7 @@ def test_room_list_fails_at_a_point_before_the_term_was_opened(cluster):
     assert (result.returncode, result.stdout) == (2, "")
 
 
+@pytest.mark.slow
 def test_a17_corrupt_event_is_reported_and_earlier_events_still_replay(tmp_path):
     file = store(tmp_path / "log", timetable().batches) / DATA_FILE
     file.write_bytes(file.read_bytes().replace(b"closer", b"closes"))

@@ -157,6 +157,7 @@ def test_refusal_without_a_receipt_is_matched_by_transaction_id(results: SavedRe
     assert results.check(forged, not_here=("server-b",))["ok"], "the log that is elsewhere may have it"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["accepted", "closed"])
 def test_acceptance_or_closing_without_a_receipt_is_a_usage_error(results: SavedResults, name: str) -> None:
     results.check()

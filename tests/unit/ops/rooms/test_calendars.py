@@ -232,11 +232,13 @@ def cluster(tmp_path_factory):
     return directory
 
 
+@pytest.mark.slow
 def test_init_stores_the_local_time_zone_in_the_configuration(tmp_path):
     assert aulario("init", "--dir", tmp_path, environ=in_zone("America/Bogota")).returncode == 0
     assert tomllib.loads((tmp_path / "aulario.toml").read_text())["time_zone"] == "America/Bogota"
 
 
+@pytest.mark.slow
 def test_calendar_is_written_with_a_warning_if_no_time_zone_is_configured(cluster):
     command = "room", "week", "--program", "algebra", "-o", "ics", "--term", TERM, "--dir", cluster
     process = aulario(*command, environ=in_zone("UTC"))
@@ -246,6 +248,7 @@ def test_calendar_is_written_with_a_warning_if_no_time_zone_is_configured(cluste
     assert "DTSTART:20260831T160000Z" in process.stdout and "warning" not in process.stderr
 
 
+@pytest.mark.slow
 def test_a_feed_is_created_listed_and_revoked_and_its_code_is_not_stored(cluster):
     def calendar(*words):
         return aulario("web", "calendar", *words, "--dir", cluster)
@@ -264,6 +267,7 @@ def test_a_feed_is_created_listed_and_revoked_and_its_code_is_not_stored(cluster
     assert calendar("revoke", feed_row["id"]).returncode == 2
 
 
+@pytest.mark.slow
 def test_a_feed_is_unavailable_until_the_log_has_been_read(cluster):
     """An empty calendar would make subscribers delete their meetings."""
     config = config_in_force(cluster)

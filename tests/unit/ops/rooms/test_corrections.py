@@ -149,6 +149,7 @@ def test_a_meeting_does_not_return_to_a_room_that_is_partly_taken_or_still_close
     assert {day.weekday() for day in campus.days_in("Algebra", "A-1")} == {4}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed):
     rng, campus = random.Random(seed), Campus(30, 40, 50, 60)

@@ -127,6 +127,7 @@ def test_the_room_list_shows_one_date(run, when, expected):
     assert [(row["state"], row["program"]) for row in rows] == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
@@ -146,6 +147,7 @@ def test_room_week_command_shows_dates_closures_and_meetings_without_a_room(run)
     assert run("room", "week", "--program", "logic", "--term", TERM).stdout.endswith(f"Algebra: {UNPLACED}\n")
 
 
+@pytest.mark.slow
 def test_explain_and_the_log_give_dates_and_earlier_values(run, campus):
     algebra, botany = (run("explain", name).stdout for name in ("Algebra", "Botany"))
     assert "A-2 instead of A-1, October 12 and October 19: painting" in algebra

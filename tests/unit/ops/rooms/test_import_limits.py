@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports.import_limits import find_exceeded_limit
 from projections.rooms.domain.catalog import default_catalog
@@ -18,6 +20,7 @@ def courses(number: int, faculty_id: int = 1) -> list[ImportedRequest]:
     return [ImportedRequest(n + 2, f"t{n}", faculty_id, f"Course {n}", 1, 0) for n in range(number)]
 
 
+@pytest.mark.slow
 def test_file_with_more_than_10000_courses_is_refused(tmp_path: Path) -> None:
     """The cluster is not running, so an attempt to send would end with exit status 3."""
     assert aulario("init", "--dir", tmp_path, "--faculties", 1, "--base-port", find_free_base_port()).returncode == 0

@@ -59,6 +59,7 @@ def test_unauthorized_key_suggests_keys_list() -> None:
     assert "aulario keys list --dir d" in last
 
 
+@pytest.mark.slow
 def test_result_is_printed_in_a_single_write(cluster: Path) -> None:
     """With O_DIRECT, each read from the pipe returns exactly one write."""
     reader, writer = os.pipe2(os.O_DIRECT)
@@ -160,6 +161,7 @@ def test_signals_interrupt_only_while_the_command_waits(monkeypatch: pytest.Monk
     assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
+@pytest.mark.slow
 def test_request_is_reported_as_not_sent_when_the_faculty_is_down(cluster: Path) -> None:
     command = "request", "Física", 7, 2, "--faculty", 1, "--transaction-id", "mine", "--dir", cluster
     process = aulario(*command)
@@ -215,6 +217,7 @@ class UnansweredRequest:
         self._command.communicate()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP], ids=["Ctrl-C", "SIGTERM", "SIGHUP"])
 def test_interrupted_request_prints_its_id_and_the_retry_command(cluster: Path, number: int) -> None:
     with UnansweredRequest(cluster, "--term", "2025 2") as request:
@@ -239,6 +242,7 @@ def test_interrupted_request_prints_its_id_and_the_retry_command(cluster: Path, 
     ]
 
 
+@pytest.mark.slow
 def test_decomposed_unicode_arguments_are_normalized(cluster: Path) -> None:
     """Text that is typed or pasted on macOS may be in NFD."""
     names = "Biolog\u00eda", "matr\u00edcula", "Oto\u00f1o"
@@ -252,6 +256,7 @@ def test_decomposed_unicode_arguments_are_normalized(cluster: Path) -> None:
     assert (program, transaction_id, term) == names
 
 
+@pytest.mark.slow
 def test_interrupted_request_prints_a_json_result(cluster: Path) -> None:
     with UnansweredRequest(cluster, "-o", "json", "--transaction-id", "mine") as request:
         code, out, _ = request.interrupt()

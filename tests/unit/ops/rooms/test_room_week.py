@@ -88,6 +88,7 @@ def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path)
     ]
 
 
+@pytest.mark.slow
 def test_calendar_merges_days_and_rooms_into_one_event_and_escapes_names(campus: Path) -> None:
     command = campus, "--program", PROGRAM, "-o", "ics"
     text = week(*command, *SUMMER_TIME).stdout

@@ -90,6 +90,7 @@ def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command)
     assert refused.stderr.split()[-2:] == [ALGEBRA, DENIED]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("typed", "has_note"), [(SYSTEMS, False), ("74978b80", True)])
 def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
     assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0

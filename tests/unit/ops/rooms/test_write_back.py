@@ -158,6 +158,7 @@ def test_annotated_csv_escapes_formula_like_room_names_and_converts_to_utf8_if_n
     assert read_requests(copy.data, "next", FACULTIES, faculty_id=1).requests[0].fit.wishes == ("=Ł1",)
 
 
+@pytest.mark.slow
 def test_a_workbook_keeps_its_other_parts_formulas_and_formats():
     file = BytesIO()
     with Workbook(file, {"in_memory": True}) as book:
@@ -185,6 +186,7 @@ def test_a_workbook_keeps_its_other_parts_formulas_and_formats():
     assert ZipFile(BytesIO(copy_of(campus, copy.data).data)).read("xl/worksheets/sheet2.xml").decode() == xml
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("as_table", [False, True])
 def test_autofilter_or_table_is_extended_to_the_added_columns(as_table):
     titles = ["Course", "Section", "Hours"]
@@ -218,6 +220,7 @@ def test_columns_are_added_after_each_sheets_last_column():
     assert (cells(copy, 0)[1][3:], cells(copy, 1)[1][4:]) == (["A-1", ""], ["A-2", ""])
 
 
+@pytest.mark.slow
 def test_other_spreadsheets_become_xlsx_with_their_values():
     rows = ["Course", "Section", "Hours"], ["Algebra|2", "01|2", "Mo 8-10"], ["", "", "We 8-10"]
     campus, data = Campus(40), open_document(*rows)

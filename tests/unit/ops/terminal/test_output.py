@@ -126,6 +126,7 @@ def test_unknown_values_are_empty_csv_fields(history: Path) -> None:
     assert first.startswith("server-a,dead,,,,,,tcp://")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("closed", [">&-", ">&- 2>&-", "<&- >&- 2>&-"])
 def test_output_for_a_closed_stdout_is_not_written_to_another_file(history: Path, closed: str) -> None:
     """A file that is opened later, such as the log, would otherwise get the descriptor of stdout."""

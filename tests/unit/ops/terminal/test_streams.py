@@ -34,11 +34,13 @@ def run_redirected(command: str, redirected: str, directory: Path) -> tuple[int,
     return process.returncode, (directory / "said").read_text().splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [*LISTS, "log show {}/server-a 1 2", "log tail {}/server-a -o csv", "--help"])
 def test_full_stdout_is_reported_with_exit_status_3(history: Path, command: str) -> None:
     assert run_redirected(command.format(history), ">/dev/full", history) == (UNREACHABLE, [FULL])
 
 
+@pytest.mark.slow
 def test_closed_stdout_is_reported_with_exit_status_3(history: Path) -> None:
     assert run_redirected("keys list", ">&-", history) == (UNREACHABLE, [CLOSED])
 
@@ -64,6 +66,7 @@ def test_broken_pipe_exits_141_silently(history: Path, command: str) -> None:
     assert (process.returncode, process.stderr) == (READER_LEFT, b"")
 
 
+@pytest.mark.slow
 def test_unwritable_stderr_does_not_change_the_exit_status(history: Path) -> None:
     for redirected, expected in ((">/dev/full 2>/dev/full", UNREACHABLE), ("2>/dev/full", 2), ("2>&-", 2)):
         command = "keys list" if expected == UNREACHABLE else "keys none"
@@ -76,6 +79,7 @@ def test_command_without_output_needs_no_stdout(history: Path) -> None:
     assert (code, stderr_lines[-1]) == (2, "Error: /nowhere: No such file or directory")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("redirected", [">/dev/full", ">&-", "| true"])
 def test_audit_verdict_reaches_stderr_when_stdout_is_lost(history: Path, redirected: str) -> None:
     with open_log_readonly(history / "server-a") as log:

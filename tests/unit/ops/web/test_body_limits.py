@@ -104,6 +104,7 @@ def test_largest_real_forms_are_accepted(site, fields):
     assert send(site, "POST", "/idioma", urlencode(fields).encode(), FORM)[0] == 303
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "header"), [("/periodos/lista", "Room,Seats,Floor"), ("/pedir/lista", "Course,Faculty,Floor")]
 )
@@ -140,6 +141,7 @@ def test_long_json_array_is_refused_before_it_is_decoded(rows):
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 def test_longest_section_list_with_every_field_is_accepted():
     row = dict.fromkeys(("hours", "id", "group", "seats", "weeks", "from", "until"))
     row |= dict.fromkeys(("on", "needs", "wishes", "cross_list", "classrooms", "labs", "dates"))

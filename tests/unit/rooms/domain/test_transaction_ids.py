@@ -22,6 +22,7 @@ MISPLACED_DASHES = [UUID[: dash - 1] + "-" + UUID[dash - 1] + UUID[dash + 1 :] f
 UUID_LIKE = st.lists(st.sampled_from([*"0aF- g{}\u0661"]), min_size=36, max_size=36).map("".join)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=40) | UUID_LIKE)
 def test_any_string_id_round_trips(value: str) -> None:
     assert transaction_id_of(request_id_of(value)) == value
@@ -35,6 +36,7 @@ def test_non_canonical_uuid_is_stored_as_a_string(spelling: str) -> None:
     assert request_id_of(spelling) == spelling
 
 
+@pytest.mark.slow
 @given(
     st.tuples(st.integers(0, (1 << 31) - 1), st.binary(min_size=16, max_size=16) | st.text(max_size=60)),
     st.tuples(st.integers(0, (1 << 31) - 1), st.binary(min_size=16, max_size=16) | st.text(max_size=60)),

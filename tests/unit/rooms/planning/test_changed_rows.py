@@ -63,6 +63,7 @@ def test_two_sections_swap_times_even_if_another_rows_change_is_refused():
     assert registrar.report.rows[2].reason == "no room is free at the new times; keeps computers Thu 8:00–10:00"
 
 
+@pytest.mark.slow
 def test_a_long_list_is_amended_and_undone_in_one_correction():
     registrar = Registrar()
     times = [

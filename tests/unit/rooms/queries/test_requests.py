@@ -169,6 +169,7 @@ def test_requests_are_found_by_faculty_program_term_and_result(driver: Driver) -
     assert matching_ids(program="esac") == "ed"
 
 
+@pytest.mark.slow
 def test_explanations_of_1000_random_requests_agree_with_a_replay() -> None:
     """Decide each request again on the state just before it, and compare the result with the explanation."""
     driver, random = Driver(RoomsMachine(CATALOG, hold_ms=HOLD_MS)), Random(16)

@@ -157,6 +157,7 @@ def test_queued_requests_of_a_revoked_key_are_dropped(frontend: SimulatedFronten
     assert frontend.core.queues.next_turn_us is None
 
 
+@pytest.mark.slow
 def test_long_queued_requests_of_a_disconnected_client_are_dropped(frontend: SimulatedFrontend) -> None:
     for frame in range(3):
         for client in ("gone", "there"):

@@ -19,6 +19,7 @@ def config(tmp_path):
     return single_host_config(tmp_path, cluster_id="campus", faculties=1)
 
 
+@pytest.mark.slow
 def test_event_feed_reads_old_events_from_disk_and_recent_ones_from_memory(config, monkeypatch):
     for name, value in {"RECENT_EVENTS": 6, "LOAD_EVENTS": 20, "WINDOW_EVENTS": 30}.items():
         monkeypatch.setattr(event_feed, name, value)

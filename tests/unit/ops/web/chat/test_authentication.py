@@ -154,6 +154,7 @@ async def running(site: Site) -> AsyncIterator[None]:
     await lifespan_task
 
 
+@pytest.mark.slow
 def test_open_page_receives_its_programs_current_rooms(site: Site) -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()

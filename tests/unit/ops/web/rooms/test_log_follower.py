@@ -76,6 +76,7 @@ async def until(condition: Callable[[], object]) -> None:
         await asyncio.sleep(0.02)
 
 
+@pytest.mark.slow
 def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -100,6 +101,7 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
     asyncio.run(test())
 
 
+@pytest.mark.slow
 def test_a_receipt_makes_its_event_readable_before_the_commit_point_is_stored(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -139,6 +141,7 @@ def test_waiting_is_not_blocked_by_a_log_that_has_no_reader(
     assert list(wakeups) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [
@@ -165,6 +168,7 @@ def test_term_level_event_notifies_listeners_of_that_term(
     asyncio.run(test())
 
 
+@pytest.mark.slow
 def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -184,6 +188,7 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
     asyncio.run(test())
 
 
+@pytest.mark.slow
 def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -222,6 +227,7 @@ def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
     asyncio.run(test())
 
 
+@pytest.mark.slow
 def test_follower_reports_diverged_logs_and_keeps_the_events_of_the_first(config: ClusterConfig) -> None:
     driver, other = a_history("first", "second"), a_history("first", "another", "third")
     store(config, "a", driver.batches)
@@ -264,6 +270,7 @@ def test_rendering_pages_does_not_count_as_catch_up_work(
     assert counted_s == [0]
 
 
+@pytest.mark.slow
 def test_a_burst_after_the_first_catch_up_is_applied_without_pauses(
     config: ClusterConfig, monkeypatch: pytest.MonkeyPatch
 ) -> None:

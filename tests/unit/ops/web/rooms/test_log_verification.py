@@ -6,6 +6,8 @@ import asyncio
 import os
 from pathlib import Path
 
+import pytest
+
 from es.log.chain_rules import head_of
 from ops.config.directory import config_in_force
 from ops.web.live.log_verification import ALTERED, DAMAGED, SIGNED, UNSHOWN, LogVerification, LogVerifier
@@ -31,6 +33,7 @@ def verify_logs(directory: Path) -> LogVerification:
     return asyncio.run(prove())
 
 
+@pytest.mark.slow
 def test_verification_distinguishes_unsigned_signed_altered_and_damaged_logs(history: Path) -> None:
     batches = batches_of(history / "server-a")
     assert verify_logs(history).verdict == UNSHOWN

@@ -75,6 +75,7 @@ def test_rooms_opens_with_the_grid_only_if_the_term_has_meeting_times(tmp_path):
         assert 'id="plan"' in site.get(f"/aulas?{query}")
 
 
+@pytest.mark.slow
 def test_grid_agrees_with_the_list_of_meetings_on_every_date(campus, site):
     campus.book("botany", hours=parse_meeting_times(["MO 09:00-11:00", "TH 14:00-15:15"]), first="2027-03-01")
     campus.book("exam", hours=(), dates=(("2027-03-22", 480, 600),))
@@ -327,6 +328,7 @@ def test_released_urls_of_a_building_and_of_free_rooms_lead_to_the_grid(site):
     site.get(f"/hoy/libres?fecha={MONDAY}&hora=8", 303)
 
 
+@pytest.mark.slow
 def test_free_room_on_the_map_and_in_the_table_can_be_booked_for_the_searched_date(site):
     for url in ("/aulas?aula=A2&cuando=Mar 15 8-9", "/aulas/tabla?cuando=Mar 15 8-9"):
         assert queries(site.get(url), "/pedir/aula")[0] == {
