@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.process.running_cluster import environ, wait_for_exit
 from tests.waiting import WITHIN_S
 

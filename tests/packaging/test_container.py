@@ -21,6 +21,7 @@ from ops.cluster.prometheus import command as prometheus
 from ops.cluster.prometheus.rules import RULE_FILES, render_rules_yml
 from ops.cluster.supervisor import STOP_WITHIN_S
 from ops.config.directory import prepare_cluster
+from tests.packaging.test_lock import pinned
 from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[2]
@@ -144,4 +145,4 @@ def test_every_download_is_pinned_by_hash():
         "hatchling",
         *(requirement.name for requirement in needed if requirement.marker is None or requirement.marker.evaluate()),
     }
-    assert set(only_match(r"keep = /\^\((.+)\)==", IMAGE).split("|")) == names
+    assert set(pinned(only_match(r"/opt/build/bin/pip install .* -r (\S+)", IMAGE))) == {*names, "editables"}
