@@ -33,6 +33,7 @@ def create_configured_machine(config: ClusterConfig) -> RoomsMachine:
         terms=None if config.terms is None else frozenset(config.terms),
         calendars=configured_calendars(config),
         today=partial(_date_at, zone),  # not a lambda: the machine is pickled for the snapshot process
+        local_time=partial(current_time, zone),
     )
 
 

@@ -11,6 +11,7 @@ from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePer
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
+from projections.rooms.events import is_operator
 
 PROGRAMS: Final = "programs"
 """Name of the listener on which a faculty serves its programs. It accepts only one message type."""
@@ -50,6 +51,10 @@ def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: in
     A web interface names a role, and has that role's permissions. The primary then checks that the grant has the role.
     """
     attribution = request.attribution
+    if type(request) is Reserve and request.over_capacity:
+        sender = attribution.role if attribution is not None and attribution.role else peer
+        if sender is not None and not is_operator(str(sender)):
+            return "only an operator may book a room that has too few seats"
     if attribution is None or not attribution.names_person:
         return None if peer is None else _why_not_permitted(peer, request, faculty_id)
     if peer is not None and peer.kind not in ("web", "operator"):

@@ -19,7 +19,7 @@ from projections.rooms.history.export import EventExporter
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
 OMITTED_FIELDS = frozenset(
-    ("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution", "series")
+    ("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution", "moment", "series")
 )
 _YEAR_9999_US: Final = 253_370_764_800_000_000
 

@@ -25,7 +25,7 @@ from ops.config.local_servers import remote_host_of_unused_copy
 from ops.log.backup_directory import LOG, check_backup_is_complete, find_backup_of_log, is_backup
 from ops.log.log_point import LogPoint
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from ops.terminal.time_zone import set_display_zone
+from ops.terminal.time_zone import display_zone, set_display_zone
 
 _Projection = TypeVar("_Projection", bound=Projection)
 
@@ -114,6 +114,8 @@ def replay_committed_events(
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
+    if hasattr(projection, "zone"):  # the request history, which is slow to import
+        projection.zone = display_zone()
     with open_log_readonly(data_dir) as log:
         check_backup_is_complete(data_dir, log)
         end_seq = last_seq_to_read(log, held, at)

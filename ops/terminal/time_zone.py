@@ -22,6 +22,10 @@ def set_display_zone(zone: str | None) -> None:
     _configured = None if zone is None else ZoneInfo(zone)
 
 
+def display_zone() -> ZoneInfo | None:
+    return _configured
+
+
 def utc_datetime(ts_us: int) -> datetime:
     """Convert a log timestamp (microseconds since the Unix epoch) to UTC."""
     return datetime.fromtimestamp(ts_us / 1_000_000, UTC)

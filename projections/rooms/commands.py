@@ -81,7 +81,9 @@ class DetailedReason(str):
         return reason
 
 
-@added_fields("planned", "accept", later=[("planned_only",), ("attribution", "default_term", "by_name")])
+@added_fields(
+    "planned", "accept", later=[("planned_only",), ("attribution", "default_term", "by_name"), ("over_capacity",)]
+)
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
 
@@ -94,6 +96,7 @@ class Reserve(NamedTuple):
     - `planned_only`: refuse the request, without an event, instead of choosing a room other than `planned`
     - `default_term`: the sender named no term, so the current term replaces `term` if one was chosen
     - `by_name`: the primary finds the id of `program`, and ignores `program_id`
+    - `over_capacity`: with `planned_only`, take that room even if it has too few seats. Only operators may send it
     """
 
     transaction_id: str
@@ -114,6 +117,7 @@ class Reserve(NamedTuple):
     attribution: Attribution | None = None
     default_term: bool = False
     by_name: bool = False
+    over_capacity: bool = False
 
     def is_same_request(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
@@ -146,13 +150,16 @@ class Answer(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute")])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo")])
 class Release(NamedTuple):
     """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
 
     Meetings before the day `first` keep their rooms; `since` is its default, as in `CorrectPlacements`. The day must
     not be in the future: to end a series later, cancel its meetings with an `Amendment`. `by_import` records that the
     allocation's row was missing from a list.
+
+    `at` replaces the days: only the meetings that overlap these periods lose their rooms. `is_undo` records that the
+    release takes back the request itself, so that a denial which the request replaced needs a decision again.
     """
 
     transaction_id: str
@@ -164,10 +171,16 @@ class Release(NamedTuple):
     by_import: bool = False
     attribution: Attribution | None = None
     since_minute: int = 0
+    at: tuple[Period, ...] | None = None
+    is_undo: bool = False
 
 
+@added_fields("at")
 class Reinstate(NamedTuple):
-    """Reverse event `released_seq`, with which an import released an allocation, if its rooms are still free."""
+    """Reverse event `released_seq`, with which an import released an allocation, if its rooms are still free.
+
+    With `at`, only the released meetings that overlap these periods return. The others are cancelled.
+    """
 
     transaction_id: str
     faculty_id: int
@@ -175,6 +188,7 @@ class Reinstate(NamedTuple):
     reason: str
     released_seq: int
     attribution: Attribution | None = None
+    at: tuple[Period, ...] | None = None
 
 
 @added_fields("attribution")

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
-from datetime import date
+from dataclasses import replace
+from datetime import UTC, date, datetime
+from functools import partial
 from typing import Any
 
 from es.codec import Plain
-from es.machine import Decision, Event
+from es.machine import Accepted, Decision, Event
 from projections.rooms.commands import (
     Answer,
     CloseTerm,
@@ -26,10 +28,13 @@ from projections.rooms.decisions.attributed_commands import decide_attributed
 from projections.rooms.decisions.directory_changes import decide_directory_change
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import NAME as NAME
+from projections.rooms.events import with_moment
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
 from projections.rooms.state import snapshot
 from projections.rooms.state.write_model import WriteModel
@@ -43,7 +48,7 @@ class RoomsMachine:
 
     Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
     `calendars` holds the dates that terms get when they are opened. `today` converts a log time to the date in the
-    cluster's time zone.
+    cluster's time zone, and `local_time` to the time that events record; by default, that is UTC.
     """
 
     name = NAME
@@ -59,11 +64,13 @@ class RoomsMachine:
         terms: frozenset[str] | None = None,
         calendars: Mapping[str, TermCalendar] | None = None,
         today: Callable[[int], date] | None = None,
+        local_time: Callable[[int], datetime] | None = None,
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
         self.settings = DecisionSettings(
             catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today
         )
+        self._local_time = local_time or partial(log_time_in, UTC)
         self.inventory = WriteModel()
 
     def fresh(self) -> RoomsMachine:
@@ -74,9 +81,18 @@ class RoomsMachine:
 
     def decide(self, command: Any, now_us: int) -> Decision:
         """Decide a command without modifying the state. Invalid values are refused, never raised."""
+        directory = self.inventory.directory
         if getattr(command, "attribution", None) is not None:
-            return decide_attributed(self.inventory.directory, command, now_us, self._decide)
-        return self._decide(command, now_us)
+            decision = decide_attributed(directory, command, now_us, self._decide)
+        elif type(command) is Reserve or type(command) is Answer:
+            # Programs send these by the thousand. They change no earlier booking, so their events stay short.
+            return self._decide(command, now_us)
+        else:
+            decision = self._decide(command, now_us)
+        if directory.format_level < MOMENTS_LEVEL or not isinstance(decision, Accepted):
+            return decision
+        moment = Moment.of(self._local_time(now_us))
+        return replace(decision, events=[with_moment(event, moment) for event in decision.events])
 
     def _decide(self, command: Any, now_us: int) -> Decision:
         match command:

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 from itertools import count
 
-from projections.rooms.commands import Reserve
+from projections.rooms.commands import OpenTerm, Reinstate, Release, Reserve, SetTermDates
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, TOKEN
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requirements import Requirements
 from tests.replay.probes import Probe
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 
 FACULTY = 50
+OPERATOR = "operator:ana"
 ROLE = f"faculty:{FACULTY}"
 
 
@@ -28,10 +34,11 @@ class DirectoryOperations:
         if not campus.history.directory.is_active:
             return
         command = next(self._commands)
-        if not isinstance(command, Reserve):
+        if isinstance(command, events.DirectoryChange):
             command = ChangeDirectory("directory", command, "web:a")
         [(answer, _)] = campus.cluster.execute([command])
-        assert answer.status == ("DENIED" if isinstance(command, Reserve) else "ACCEPTED"), (command, answer)
+        is_denied = isinstance(command, Reserve) and not command.over_capacity
+        assert getattr(answer, "code", None) in (("NOT_ENOUGH_ROOMS",) if is_denied else (None, "RELEASED")), answer
         campus.wait(0)
 
     def _round(self, number):
@@ -43,7 +50,7 @@ class DirectoryOperations:
         yield events.GrantCreated(link)
         yield events.LinkRedeemed(link.id, hash_of(f"session {number}"), 0)
         self._import_ids.append(f"directory import {number}")
-        yield events.ImportStarted(self._import_ids[-1], "next term", (FACULTY,))
+        yield events.ImportStarted(self._import_ids[-1], "next term", (FACULTY,), f"digest {number}")
         yield _request(f"by name {number}", f"course {number}", by_name=True, attribution=holder_of(link, ROLE))
         yield _request(f"by id {number}", f"course {number}", program_id=number + 1)
         yield events.GrantCreated(token)
@@ -52,6 +59,22 @@ class DirectoryOperations:
         yield events.CurrentTermChosen(f"next term {number}")
         yield events.GrantCreated(feed)
         yield events.GrantsRevoked((token.id,), "revoked")
+        yield events.FormatLevelRaised(NEWEST_LEVEL)
+        yield from self._undo_round(f"crowded {number}")
+
+    def _undo_round(self, name):
+        """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
+        yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
+        yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-01-06", "2031-02-28")
+        requirements = Requirements(11, hours=parse_meeting_times(["MO 08:00-10:00"]))
+        request = _request(name, "course 0", term=name, classrooms=1, fit=requirements, accept=True, by_name=True)
+        yield request._replace(planned=name, planned_only=True, over_capacity=True)
+        release = Release(name, FACULTY, OPERATOR, "undone", attribution=Attribution("ana", COMMAND))
+        yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
+        [booking] = self._campus.history.bookings_with_id(name)
+        later_weeks = (Period(weeks=parse_week_ranges(["5-53"])),)
+        yield Reinstate(name, FACULTY, OPERATOR, "undone", booking.ended_seq, at=later_weeks)
+        yield release._replace(is_undo=True)
 
     def probes(self):
         """Return requests that depend on the grants, imports and program ids, which every copy must decide alike."""

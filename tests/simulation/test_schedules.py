@@ -70,7 +70,7 @@ def test_directory_workload_makes_every_change_and_loses_every_race(monkeypatch:
     outcomes = {outcome for workload in workloads.values() for outcome in workload.outcomes}
     assert outcomes >= {(kind.__name__, "ACCEPTED") for kind in get_args(DirectoryChange)}
     assert outcomes >= {("Reserve", code) for code in ("ACCEPTED", "INVALID_GRANT", "SUPERSEDED")}
-    assert ("LinkRedeemed", "INVALID_GRANT") in outcomes
+    assert outcomes >= {("LinkRedeemed", "INVALID_GRANT"), ("Release", "RELEASED"), ("Reinstate", "ACCEPTED")}
 
 
 @pytest.mark.parametrize("name", DIRECTED)

@@ -118,6 +118,7 @@ _CHANGES: Final = (
         Field("lista", "import_id", NAME),
         Field("semester", "term", NAME),
         Field("facultades", "faculty_ids", FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)),
+        Field("huella", "digest", NAME, ""),
     ),
 )
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}

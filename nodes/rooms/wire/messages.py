@@ -111,7 +111,7 @@ class Res(NamedTuple):
     days: Days | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute")])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo")])
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
@@ -126,8 +126,11 @@ class ReleaseRequest(NamedTuple):
     by_import: bool = False
     attribution: Attribution | None = None
     since_minute: int = 0
+    at: tuple[Period, ...] | None = None
+    is_undo: bool = False
 
 
+@added_fields("at")
 class ReinstateRequest(NamedTuple):
     """A request to reverse an import's release (wire type REI). See `projections.rooms.commands.Reinstate`."""
 
@@ -136,6 +139,7 @@ class ReinstateRequest(NamedTuple):
     reason: str
     released_seq: int
     attribution: Attribution | None = None
+    at: tuple[Period, ...] | None = None
 
 
 @added_fields("attribution")

@@ -14,6 +14,7 @@ from nodes.rooms.wire.messages import (
     DirectoryRequest,
     PlacementsRequest,
     ProgramRequest,
+    ReinstateRequest,
     ReleaseRequest,
     Res,
     TermChangeReply,
@@ -36,11 +37,20 @@ def needs_new_release(request: AnyMessage) -> bool:
         case DirectoryRequest():
             return True
         case ReleaseRequest():
-            return bool(request.first)
+            return bool(request.first or request.at is not None or request.is_undo)
+        case ReinstateRequest():
+            return request.at is not None
         case PlacementsRequest():
             has_new_amendments = any(len(amendment) > _OLDER_AMENDMENT_FIELDS for amendment in request.amendments)
             return bool(request.first or request.last or request.dismisses or has_new_amendments)
     return False
+
+
+def type_tag_suffix(request: AnyMessage) -> str:
+    """Return the suffix of a LIB, REI or COR message's type tag that makes servers without its fields refuse it."""
+    if isinstance(request, ReleaseRequest) and (request.at is not None or request.is_undo):
+        return "3"
+    return "2" if needs_new_release(request) else ""
 
 
 def too_old_refusal(request: AnyMessage, reply: AnyMessage) -> Res | None:

@@ -1,12 +1,14 @@
 """Simulated rooms workload with two web interfaces that change the directory and book rooms for their users.
 
 The interfaces race to redeem the same links and to import the same term, and use grants after their revocation.
+They raise the format level after the first round, and then also release and reinstate bookings in a term with dates.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Generator
+from datetime import timedelta
 from hashlib import sha256
 from itertools import count
 from typing import Any, TypeAlias
@@ -14,19 +16,36 @@ from typing import Any, TypeAlias
 from es.replication.effects import Refusal
 from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedCluster
-from ops.lab.sim.rooms_load import FACULTIES, THINK_US, RoomsLoad, SimulatedClient
-from projections.rooms.commands import ACCEPTED, BUSY, Reserve, Result
+from ops.lab.sim.rooms_load import FACULTIES, REGISTRAR, THINK_US, RoomsLoad, SimulatedClient
+from ops.lab.sim.small_rooms_config import MONDAY
+from projections.rooms.commands import (
+    ACCEPTED,
+    BUSY,
+    OpenTerm,
+    Reinstate,
+    Release,
+    Reserve,
+    Result,
+    SetTermDates,
+    TermChangeResult,
+)
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.catalog import CLASSROOM, Room
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import faculty_actor
 
 Script: TypeAlias = Generator[Any, Result, None]
 """Yields an interface's commands, and receives the first definite answer to each."""
 
 ADDED_FACULTY = FACULTIES + 1
+DATED_TERM = "dated term"
+SMALL_ROOM = Room("small room", CLASSROOM, "annex", 10)
 
 
 class DirectoryLoad(RoomsLoad):
@@ -36,7 +55,9 @@ class DirectoryLoad(RoomsLoad):
         super().__init__(seed)
         self.interfaces = {name: SimulatedClient(name, ADDED_FACULTY, "a") for name in (-1, -2)}
         self.outcomes: Counter[tuple[str, str]] = Counter()
-        self._scripts_by_interface = {name: self._generate_commands(f"web:{-name}") for name in self.interfaces}
+        self._scripts_by_interface = {name: self._generate_commands(name) for name in self.interfaces}
+        self._answered_seqs: dict[int, int] = {}
+        """The event of each interface's latest answer."""
         self._request_ids = count()
         self._sessions_by_link: dict[str, str] = {}
         """The session that each link began."""
@@ -55,6 +76,8 @@ class DirectoryLoad(RoomsLoad):
         if client is None:
             super().receive(waiter, answer, node, seq)
             return
+        if isinstance(answer, TermChangeResult):
+            answer = Result(answer.transaction_id, ACCEPTED)
         if isinstance(answer, Refusal) or answer.code == BUSY:
             return
         change = getattr(command, "change", command)
@@ -65,6 +88,7 @@ class DirectoryLoad(RoomsLoad):
         if client.number == number and client.command is not None:
             self.outcomes[type(change).__name__, answer.code or answer.status] += 1
             client.target, client.command = node, None
+            self._answered_seqs[name] = seq or 0
             self.cluster.call_later(self.random.randint(*THINK_US), self._continue_script, client, answer)
 
     def _continue_script(self, client: SimulatedClient, answer: Any) -> None:
@@ -73,7 +97,9 @@ class DirectoryLoad(RoomsLoad):
             client.command = self._scripts_by_interface[client.name].send(answer)
             self._send_attempt(client)
 
-    def _generate_commands(self, actor: str) -> Script:
+    def _generate_commands(self, name: int) -> Script:
+        actor = f"web:{-name}"
+
         def build_change_command(event: events.DirectoryChange) -> ChangeDirectory:
             return ChangeDirectory(f"web-{next(self._request_ids)}", event, actor)
 
@@ -89,7 +115,7 @@ class DirectoryLoad(RoomsLoad):
             answer = yield build_change_command(events.LinkRedeemed(link.id, _hash_secret(f"{actor} {number}"), 0))
             yield build_change_command(events.CurrentTermChosen(self.terms[-1]))
             import_id = f"import-{next(self._request_ids)}"
-            yield build_change_command(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,)))
+            yield build_change_command(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,), "digest"))
             person = Attribution(link.name, LINK, link.id, import_id, role=role)
             request = Reserve(
                 f"web-{next(self._request_ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True
@@ -109,6 +135,21 @@ class DirectoryLoad(RoomsLoad):
                     raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
             # Only now, so that the first round runs at the level of the previous release.
             yield build_change_command(events.FormatLevelRaised(NEWEST_LEVEL))
+            yield from self._generate_undo_commands(name)
+
+    def _generate_undo_commands(self, name: int) -> Script:
+        """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
+        yield OpenTerm("open", DATED_TERM, (SMALL_ROOM,), REGISTRAR)
+        yield SetTermDates("dates", DATED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
+        transaction_id, person = f"web-{next(self._request_ids)}", Attribution("registrar", COMMAND)
+        requirements = Requirements(SMALL_ROOM.seats + 1, hours=parse_meeting_times(["MO 08:00-10:00"]))
+        request = Reserve(transaction_id, ADDED_FACULTY, "", 0, "course 0", DATED_TERM, 1, 0, fit=requirements)
+        yield request._replace(planned=SMALL_ROOM.id, planned_only=True, over_capacity=True, accept=True, by_name=True)
+        release = Release(transaction_id, ADDED_FACULTY, REGISTRAR, "undone", attribution=person)
+        yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
+        later_weeks = (Period(weeks=parse_week_ranges(["5-53"])),)
+        yield Reinstate(transaction_id, ADDED_FACULTY, REGISTRAR, "undone", self._answered_seqs[name], at=later_weeks)
+        yield release._replace(is_undo=True)
 
 
 def _hash_secret(secret: str) -> str:

@@ -30,6 +30,7 @@ from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, format_count, output_option, printable_text
 from ops.terminal.progress import progress_reporter
+from ops.terminal.time_zone import display_zone
 from ops.terminal.wrapping import echo
 from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.events import NAME as ROOMS
@@ -101,6 +102,7 @@ def replay(
         history, verified, since_seq, uncommitted, has_skipped_changes = yield from _replay_and_verify(
             source, at, since, selected if quick else None
         )
+        history.zone = display_zone()
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
         echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
         if at is not None:

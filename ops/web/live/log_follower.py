@@ -11,6 +11,7 @@ from contextlib import closing, suppress
 from functools import partial
 from multiprocessing.connection import Connection, Pipe
 from typing import Final, NamedTuple
+from zoneinfo import ZoneInfo
 
 from es.codec import Batch, decode_batch, decode_stamp
 from es.errors import EsError
@@ -105,6 +106,7 @@ class LogFollower:
         self._config, self._servers = config, config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.history = _load_newest_snapshot(config)
+        self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
         config.set_logged_settings(logged_settings_from_history(self.history))
         self._initial_head = self.history.head
         self.campus = RoomStatusQuery(self.history)

@@ -12,13 +12,18 @@ from projections.rooms.directory import events as directory
 from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.policies.base import OVER_CAPACITY
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
+_CHANGES: Final = frozenset(("Released", "Reinstated", "Corrected", "TermDated", "TermRelisted", "TermClosed"))
 
 _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
     ("Corrected", 4): 1,
     ("Reinstated", 1): 1,
+    ("ImportStarted", 2): 2,
+    ("Reinstated", 2): 2,
+    ("Released", 3): 2,
 }
 """The format level of each event type and version that needs one."""
 
@@ -37,7 +42,7 @@ class _CheckedGrant:
 
 
 class CheckedDirectory:
-    """Reports violations of the rules activation, grant, import, program, actor and reference."""
+    """Reports violations of the rules activation, moment, grant, import, program, actor and reference."""
 
     def __init__(self, report: Callable[[str, str], None]) -> None:
         self._report_violation = report
@@ -56,8 +61,10 @@ class CheckedDirectory:
         """Check an event of the rooms application. `entry` has its version and body as they were logged."""
         attribution = events.attribution_of(entry)
         is_directory_event = entry.type in directory.DIRECTORY_TYPES
-        if self._format_level < (level := _required_level(entry)):
+        if self._format_level < (level := _required_level(entry, record)):
             self._report_violation("activation", f"{entry.type} version {entry.version} precedes format level {level}")
+        if self._format_level >= 2 and (entry.version > events.ATTRIBUTED or entry.type in _CHANGES):
+            self._check_moment(entry)
         if attribution is not None:
             self._check_attribution(entry, record, attribution, now_us)
         if is_directory_event:
@@ -66,6 +73,16 @@ class CheckedDirectory:
             self._apply(record, now_us)
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
+
+    def _check_moment(self, entry: LogEntry) -> None:
+        if entry.actor == events.SYSTEM_ACTOR:
+            return
+        try:
+            moment = events.moment_of(entry)
+        except ValueError:
+            moment = None
+        if moment is None or moment.minute not in range(24 * 60):
+            self._report_violation("moment", f"{entry.type} records no valid local date and minute")
 
     def _check_attribution(self, entry: LogEntry, record: events.Record, attribution: Attribution, now_us: int) -> None:
         if attribution.import_id in self._superseded_import_ids and entry.type != "Rejected":
@@ -91,7 +108,7 @@ class CheckedDirectory:
             return bool(principals) and set(record.grant_ids) == {grant_id}
         if isinstance(record, directory.ImportStarted):
             return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
-        if entry.type in directory.DIRECTORY_TYPES:
+        if entry.type in directory.DIRECTORY_TYPES or _is_over_capacity(record):
             return False
         all_programs = f"program:{entry.actor.removeprefix('faculty:')}/*"
         return entry.actor in principals or (entry.type in _REQUEST_EVENTS and all_programs in principals)
@@ -179,11 +196,18 @@ class CheckedDirectory:
         self._program_names.add(name)
 
 
-def _required_level(entry: LogEntry) -> int:
+def _required_level(entry: LogEntry, record: events.Record) -> int:
     """Return the lowest format level that allows an event."""
+    is_limited_release = type(record) is events.Released and record.at is not None and not record.since
+    if entry.version > events.STAMPED or is_limited_release or _is_over_capacity(record):
+        return 2
     if entry.version > events.ATTRIBUTED:
-        return 1
+        return _LEVELS.get((entry.type, entry.version - events.ATTRIBUTED), 1)
     return _LEVELS.get((entry.type, entry.version), 0)
+
+
+def _is_over_capacity(record: events.Record) -> bool:
+    return type(record) is events.Reserved and record.policy == OVER_CAPACITY
 
 
 def _may_change_directory(actor: str, record: events.Record) -> bool:

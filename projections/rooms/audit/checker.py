@@ -35,6 +35,7 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
+from projections.rooms.policies.base import OVER_CAPACITY
 from projections.rooms.upcast import record_of
 
 VIOLATIONS_MAX = 1_000
@@ -215,7 +216,7 @@ def check_rooms(
 
     Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
     rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit, reference,
-    activation, grant, import and program.
+    activation, moment, grant, import and program.
 
     With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
     the logs of older releases may fail it.
@@ -271,7 +272,7 @@ class RoomsChecker:
                 record = record_of(entry)
                 self._directory.check(entry, record, batch.ts_us)
                 if entry.version > events.ATTRIBUTED:
-                    entry = entry._replace(version=entry.version - events.ATTRIBUTED)
+                    entry = entry._replace(version=entry.version % events.ATTRIBUTED)
                 try:
                     self._apply(record, entry, batch)
                 except (KeyError, IndexError) as error:
@@ -507,7 +508,7 @@ class RoomsChecker:
             term.denied.add(transaction)
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is events.Reinstated:
-            self._apply_reinstatement(term, transaction, batch)
+            self._apply_reinstatement(term, transaction, record, batch)
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
         else:
@@ -551,14 +552,16 @@ class RoomsChecker:
         term.confirmed.take(transaction)
         self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
 
-    def _apply_reinstatement(self, term: _Term, transaction: Transaction, batch: Batch) -> None:
+    def _apply_reinstatement(
+        self, term: _Term, transaction: Transaction, record: events.Reinstated, batch: Batch
+    ) -> None:
         if transaction not in term.reinstatable:
             self._report_violation(
                 "one-outcome", f"{format_transaction(transaction)} is reinstated without a release that can be reversed"
             )
             return
         allocation, booking = term.reinstatable.pop(transaction)
-        self._dated_occupancy(term).add(transaction, booking)
+        self._dated_occupancy(term).reinstate(transaction, booking, record)
         term.confirmed.put(transaction, allocation)
         self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, term.name))
 
@@ -598,8 +601,9 @@ class RoomsChecker:
                 )
         if reserved_event.seats or reserved_event.needs:
             needs = set(map(normalize_name, reserved_event.needs))
+            seats = 0 if reserved_event.policy == OVER_CAPACITY else reserved_event.seats
             for room in rooms:
-                if catalog.seats[room] < reserved_event.seats or not needs <= catalog.labels[room]:
+                if catalog.seats[room] < seats or not needs <= catalog.labels[room]:
                     self._report_violation(
                         "conservation", f"room {room} does not have what {format_transaction(transaction)} needs"
                     )

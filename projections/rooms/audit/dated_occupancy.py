@@ -63,14 +63,14 @@ class DatedOccupancy:
             self._index_rooms(transaction)
 
     def release_from(self, transaction: Transaction, released: events.Released) -> None:
-        """Release a booking from a day on. Its earlier meetings keep their rooms."""
+        """Release a booking from a day on, or for some periods. Its other meetings keep their rooms."""
         booking, scope = self.bookings[transaction], times_of_periods(released.at or ())
         days = {} if self.calendar is None else {str(day): day for day in self.calendar.dates()}
-        if self.calendar is None or released.since not in days:
+        if self.calendar is None or (released.since and released.since not in days):
             self._report_violation(
                 "past", f"{format_transaction(transaction)} is released from a day that is not within its term"
             )
-        elif not self.calendar.begins_on(scope, days[released.since]):
+        elif released.since and not self.calendar.begins_on(scope, days[released.since]):
             self._report_violation(
                 "past", f"{format_transaction(transaction)} is released for other days than from {released.since} on"
             )
@@ -78,6 +78,15 @@ class DatedOccupancy:
         booking.is_released = True
         if not booking.rooms:
             del self.bookings[transaction]
+
+    def reinstate(self, transaction: Transaction, booking: CheckedBooking, reinstated: events.Reinstated) -> None:
+        """Add a booking as it was before its release, without rooms for the skipped meetings."""
+        skipped = times_of_periods(reinstated.skipped)
+        kept = self.bookings.get(transaction)
+        if kept is not None and any(times & skipped for times in kept.rooms.values()):
+            self._report_violation("past", f"{format_transaction(transaction)} loses a meeting that its release kept")
+        booking.set_rooms({room: times & ~skipped for room, times in booking.rooms.items()})
+        self.add(transaction, booking)
 
     def forget_released(self, rooms: Set[str]) -> None:
         """Drop the past meetings of released bookings in rooms that a new catalog removes or changes."""

@@ -8,10 +8,14 @@ from es.machine import Accepted, Decision, ReadResult
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
-from projections.rooms.decisions.field_validation import is_text, term_reason, truncate_reason
+from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
 from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid_result
+from projections.rooms.decisions.results import not_activated_result
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.periods import ALWAYS, Period, Times
+from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
@@ -47,20 +51,41 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
+    if (command.at is not None or command.is_undo) and state.directory.format_level < MOMENTS_LEVEL:
+        return ReadResult(not_activated_result(command.transaction_id))
     released_event = events.Released(command.faculty_id, command.reason)
-    if command.since or command.first or command.by_import:
-        try:
-            released_event = _build_dated_release_event(state.term_by_number(outcome.term), outcome, command, today)
-        except InvalidDates as error:
-            return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    term = state.term_by_number(outcome.term)
+    try:
+        if command.at is not None:
+            released_event = released_event._replace(at=_released_periods(term, outcome, command.at, command.first))
+        elif command.since or command.first:
+            released_event = _build_dated_release_event(term, outcome, command, today)
+    except InvalidDates as error:
+        return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    if command.by_import or command.is_undo:
+        released_event = released_event._replace(by_import=command.by_import, is_undo=command.is_undo)
     return Accepted((event_of(released_event, command.actor, request_id),), reply)
+
+
+def _released_periods(
+    term: Term, outcome: TransactionOutcome, at: tuple[Period, ...], first: str
+) -> tuple[Period, ...] | None:
+    """Return all times except the meetings outside `at`, or None if there is no such meeting. Raises InvalidDates."""
+    if (reason := bad_periods_reason(at)) is not None:
+        raise InvalidDates(reason)
+    if first:
+        raise InvalidDates("a release has either periods (cuando) or a first day (desde); leave out one of them")
+    if term.calendar is None:
+        raise InvalidDates("the term has no dates yet; set them first, or leave out the periods")
+    kept_times = requested_times(term.calendar, outcome.hours) - whole_meetings(outcome.hours, Times.during(at))
+    return (ALWAYS - kept_times).periods() if kept_times else None
 
 
 def _build_dated_release_event(
     term: Term, outcome: TransactionOutcome, command: Release, today: date | None
 ) -> events.Released:
     """Return the event of a release that leaves earlier meetings alone, if there were any. Raises InvalidDates."""
-    released_event = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
+    released_event = events.Released(command.faculty_id, command.reason)
     scope = date_scope(term.calendar, command.since, command.first, since_minute=command.since_minute)
     scope = scope.for_request(outcome.fit, term.calendar)
     if scope.first is None or not requested_times(term.calendar, outcome.hours) - scope.times:

@@ -13,7 +13,7 @@ from projections.rooms.decisions.field_validation import term_reason, truncate_r
 from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED, ChangeDirectory
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.limits import Quotas
@@ -151,4 +151,6 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
     if change.import_id in directory.superseded_imports:
         raise _InvalidChange(SUPERSEDED, "a later import has superseded this one; start it again with a new id")
     latest_ids = {directory.latest_imports.get((change.term, faculty_id)) for faculty_id in change.faculty_ids}
-    return None if latest_ids == {change.import_id} else change
+    if latest_ids == {change.import_id}:
+        return None
+    return change if directory.format_level >= MOMENTS_LEVEL else change._replace(digest="")

@@ -38,7 +38,7 @@ from projections.rooms.domain.meeting_times import (
     are_valid_hours,
     are_valid_weeks,
 )
-from projections.rooms.domain.periods import ALL_WEEKS
+from projections.rooms.domain.periods import ALL_WEEKS, PERIODS_MAX, Period
 from projections.rooms.domain.requested_dates import overlapping_meeting
 from projections.rooms.domain.requirements import FLAT_FIELDS, FURTHER_NAMES_MAX, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
@@ -121,6 +121,13 @@ def format_field_name(field: str) -> str:
 def bad_field_reason(field: str) -> str:
     """Return the error message for a field with an invalid value."""
     return f"{format_field_name(field)} {_RULES.get(field, NAME_RULE)}"
+
+
+def bad_periods_reason(periods: Sequence[Period]) -> str | None:
+    """Return the error message for an invalid `at`, or None if it is valid."""
+    if 0 < len(periods) <= PERIODS_MAX and all(Period(*period).is_valid for period in periods):
+        return None
+    return f"at (cuando) must be 1 to {PERIODS_MAX} periods with hours, weeks or both; omit it for the whole term"
 
 
 def bad_name_reason(field: str, value: str) -> str:

@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
-from es.machine import Accepted, Decision, ReadResult, Refused
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
-from projections.rooms.commands import Reinstate, Reserve, Result, TermChangeResult
-from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.commands import Amendment, Reinstate, Reserve, Result, TermChangeResult
+from projections.rooms.decisions.amendments import apply_amendment
+from projections.rooms.decisions.field_validation import (
+    bad_field_reason,
+    bad_periods_reason,
+    bad_requirements_field,
+    truncate_reason,
+)
 from projections.rooms.decisions.quotas import find_exceeded_quota
-from projections.rooms.decisions.results import bad_name_result, invalid_result
+from projections.rooms.decisions.results import bad_name_result, invalid_result, not_activated_result
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.periods import NEVER, Period, Times, union
+from projections.rooms.domain.placements import remaining_after_release, whole_meetings
+from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
@@ -37,7 +48,14 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     if key not in term.reinstatable:
         reason = "only an import's release can be reversed, and only until the term's rooms or dates change"
         return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, reason))
-    if (room := _find_taken_room(term, key, outcome)) is not None:
+    if command.at is not None and state.directory.format_level < MOMENTS_LEVEL:
+        return ReadResult(not_activated_result(transaction_id))
+    try:
+        skipped = NEVER if command.at is None else _skipped_meetings(term, key, outcome, command.at)
+        cancellations = [_cancellation_event(term, key, outcome, command, skipped)] if skipped else []
+    except InvalidDates as error:
+        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
+    if (room := _find_taken_room(term, key, outcome, skipped)) is not None:
         return ReadResult(
             invalid_result(transaction_id, commands.NOT_FREE, truncate_reason(f"room {room} is no longer free"))
         )
@@ -47,16 +65,51 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
         refusal := find_exceeded_quota(state, quotas, term.catalog.catalog_id, request, term, is_known=True)
     ) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    return Accepted((events.event_of(events.Reinstated(faculty_id, command.reason), command.actor, key[1]),), reply)
+    reinstated = events.Reinstated(faculty_id, command.reason, skipped.periods())
+    return Accepted((events.event_of(reinstated, command.actor, key[1]), *cancellations), reply)
 
 
-def _find_taken_room(term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome) -> str | None:
+def _skipped_meetings(
+    term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, at: tuple[Period, ...]
+) -> Times:
+    """Return the meetings that were released and do not overlap `at`. Raises InvalidDates."""
+    if (reason := bad_periods_reason(at)) is not None:
+        raise InvalidDates(reason)
+    if term.calendar is None or not outcome.hours:
+        raise InvalidDates("the booking has no meetings with dates; leave out the periods (cuando)")
+    past = term.past.get(key)
+    kept_times = NEVER if past is None else union(placement.times for placement in past.placements)
+    return requested_times(term.calendar, outcome.hours) - whole_meetings(outcome.hours, Times.during(at) | kept_times)
+
+
+def _cancellation_event(
+    term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, command: Reinstate, skipped: Times
+) -> Event:
+    """Return the correction that takes the skipped meetings out of a booking's schedule. Raises InvalidDates."""
+    assert term.calendar is not None
+    if skipped == requested_times(term.calendar, outcome.hours):
+        raise InvalidDates("no meeting would return; give periods (cuando) that include one")
+    meetings = term.calendar.occurrences(skipped)
+    scope = DateScope(skipped, meetings[0].day, meetings[-1].day)
+    amendment = Amendment(command.faculty_id, command.transaction_id, cancels=True)
+    requirements = apply_amendment(outcome.fit, amendment, scope, term.calendar)
+    if (field := bad_requirements_field(requirements)) is not None:
+        raise InvalidDates(bad_field_reason(field))
+    amended = events.Amended.from_difference(key, outcome.fit, requirements)
+    correction = events.Corrected(term.number, (), (), (), command.reason, skipped.periods(), (amended,))
+    # Each correction needs its own id. A release is reversed only once, and no client's id may contain a tab.
+    return events.correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
+
+
+def _find_taken_room(
+    term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, skipped: Times
+) -> str | None:
     """Return a former room of a released booking that is now booked, held or closed at one of its times."""
     free_rooms = FreeRooms(term)
     if (past := term.past.get(key)) is not None:  # the booking's own earlier meetings are no obstacle
         for room, times, _ in past.placements:
             free_rooms.vacate_during(term.catalog.bits[room], times, outcome.hours)
-    for room, times, _ in placements_of(outcome, term.reinstatable[key]):
+    for room, times, _ in remaining_after_release(placements_of(outcome, term.reinstatable[key]), skipped):
         if term.catalog.bits[room] & ~free_rooms.free_during(times, outcome.hours):
             return term.catalog.ids[room]
     return None

@@ -9,13 +9,13 @@ from typing import Final
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import apply_amendment
-from projections.rooms.decisions.field_validation import bad_field_reason, bad_requirements_field
+from projections.rooms.decisions.field_validation import bad_field_reason, bad_periods_reason, bad_requirements_field
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
-from projections.rooms.domain.periods import ALWAYS, NEVER, PERIODS_MAX, Period, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import (
     Move,
     Placements,
@@ -158,9 +158,8 @@ def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
         raise CorrectionRefused(
             commands.BAD_FIELD, "amendments (necesita) are limited by days (desde, hasta), not by cuando"
         )
-    if not 0 < len(command.at) <= PERIODS_MAX or not all(Period(*period).is_valid for period in command.at):
-        rule = f"must be 1 to {PERIODS_MAX} periods with hours, weeks or both; omit it for the whole term"
-        raise CorrectionRefused(commands.BAD_FIELD, f"at (cuando) {rule}")
+    if (reason := bad_periods_reason(command.at)) is not None:
+        raise CorrectionRefused(commands.BAD_FIELD, reason)
     times = Times.during(command.at)
     if not any(weeks for _, weeks in command.at):  # hours alone name no dates, so the default applies
         scope = _date_scope(term, command._replace(at=None))

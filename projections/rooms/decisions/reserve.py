@@ -39,6 +39,7 @@ from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
@@ -46,7 +47,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, allocation_
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
-from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
+from projections.rooms.policies.base import OVER_CAPACITY, PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.holds import Hold
@@ -152,6 +153,12 @@ def _decide_new_request(
     now_us: int,
 ) -> Decision:
     """Decide a request whose transaction id is new. `term` is None if the request would open it."""
+    if command.over_capacity:
+        if state.directory.format_level < MOMENTS_LEVEL:
+            return ReadResult(not_activated_result(command.transaction_id))
+        if command.planned is None or not command.planned_only:
+            reason = "over capacity (sobrecupo) needs exactly one room; send prevista and solo_prevista"
+            return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     sender_day = ""
     if command.fit is not None:
         sender_day = command.fit.since
@@ -253,6 +260,8 @@ def _refuse_unsatisfiable(
 ) -> Result | None:
     """Return a refusal if no room meets the requirements, or if no meeting falls within the term."""
     catalog = settings.catalog if term is None else term.catalog
+    if command.over_capacity:
+        requirements = requirements._replace(seats=0)
     reason = why_no_room_fits(catalog, command.classrooms, command.labs, requirements)
     if reason is not None:
         return invalid_result(command.transaction_id, commands.NO_SUCH_ROOM, reason)
@@ -372,6 +381,9 @@ def _select_rooms(
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
         selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
+        if selection is None and command.over_capacity and requirements is not None:
+            selection = planned_room(catalog, free_mask, classrooms, labs, requirements._replace(seats=0), room)
+            policy_number = OVER_CAPACITY
     if selection is None and (room is None or not command.planned_only):
         policy = settings.policy if requirements is None else BY_FIT
         selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)

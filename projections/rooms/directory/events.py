@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple, get_args
 
 from projections.rooms.directory.grants import Grant
+from projections.rooms.domain.tuple_compatibility import added_fields
 
 
 class DirectoryActivated(NamedTuple):
@@ -57,12 +58,17 @@ class CurrentTermChosen(NamedTuple):
     term: str
 
 
+@added_fields("digest")
 class ImportStarted(NamedTuple):
-    """An import began. It supersedes the earlier imports of this term that share a faculty with it."""
+    """An import began. It supersedes the earlier imports of this term that share a faculty with it.
+
+    `digest` identifies the list and its options, so that a sender can recognize a list that is sent again.
+    """
 
     import_id: str
     term: str
     faculty_ids: tuple[int, ...]
+    digest: str = ""
 
 
 class ProgramAliased(NamedTuple):
@@ -103,4 +109,5 @@ def public_fields(record: DirectoryEvent) -> dict[str, Any]:
             "machine": grant.machine,
             "expires_us": grant.expires_us,
         }
-    return {name: value for name, value in record._asdict().items() if name != "session_hash"}
+    # `zip` leaves out the added fields that an older event lacks.
+    return {name: value for name, value in zip(record._fields, record, strict=False) if name != "session_hash"}

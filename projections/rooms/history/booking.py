@@ -156,12 +156,12 @@ class Booking:
 
     @property
     def release(self) -> events.Released | None:
-        """The release that is in force, if it left earlier meetings alone or was made by an import."""
+        """The release that is in force, if it left earlier meetings alone or was made by an import or undo."""
         return self.history.dated_release_at(self.row, self.seq)
 
     @property
     def is_undone(self) -> bool:
-        """Whether the undo of an import withdrew or dismissed it."""
+        """Whether an undo withdrew it, or the undo of an import dismissed it."""
         return bool(self.ended_seq) and self.history.is_undone(self.row)
 
     @property

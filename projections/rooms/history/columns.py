@@ -11,6 +11,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
+from datetime import date, tzinfo
 from itertools import chain
 from operator import itemgetter
 from typing import Any, Final
@@ -22,6 +23,7 @@ from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import (
     Placement,
@@ -76,6 +78,8 @@ _COLUMNS: Final = (
     "kinds", "subjects", "_proposed_rooms", "_batch_first_seqs", "_batch_times_us", "_batch_hashes", "_attributed_seqs",
     "_attribution_numbers",
 )  # fmt: skip
+_MOMENT_COLUMNS: Final = ("_moment_seqs", "_moment_days", "_moment_minutes")
+"""A snapshot omits these while they are empty, so that it equals that of release 0.3.0."""
 _TABLES: Final = ("faculties", "programs", "_text_ids", "_term_names", "_last_sent_names")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
     "notes": NonRequestEvent,
@@ -97,6 +101,8 @@ class RequestColumns:
         self.terms: dict[str, TermRoomHistory] = {}
         """Terms by name, in opening order."""
         self.directory = Directory()
+        self.zone: tzinfo | None = None
+        """The cluster's time zone, for events that record no moment. None is this machine's. A snapshot omits it."""
 
         # Columns with one entry per request, sorted by `decided`:
         self.decided = array("I")
@@ -130,7 +136,7 @@ class RequestColumns:
         self.moves: list[MoveRecord] = []
         """The room changes made by corrections, in log order."""
         self.dated_releases: dict[int, events.Released] = {}
-        """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
+        """The releases that kept some meetings or were made by an import or undo, by row; see `past_placements`."""
         self.reinstatements: dict[int, list[Reinstatement]] = {}
         """The releases that were reversed, by row.
 
@@ -145,6 +151,10 @@ class RequestColumns:
         self._attributed_seqs = array("I")
         self._attribution_numbers = array("I")
         """For each event in `_attributed_seqs`, an index into `attributions.values`."""
+        self._moment_seqs = array("I")
+        self._moment_days = array("I")
+        self._moment_minutes = array("H")
+        """For each event in `_moment_seqs`, the ordinal of its day and its minute."""
         self._releases = InternedValues[ReleaseRecord]()
         self._proposed_rooms = array("H", (0, 0, 0))
         """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
@@ -176,8 +186,9 @@ class RequestColumns:
             tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
         )
         other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
+        columns = (*_COLUMNS, *_MOMENT_COLUMNS) if self._moment_seqs else _COLUMNS
         return (
-            tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
+            tuple(bytes(memoryview(getattr(self, name))) for name in columns),
             tuple(tuple(getattr(self, name).items()) for name in _TABLES),
             (tuple(self.askers.values), self.wishes.to_plain(), *other_values),
             tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
@@ -214,7 +225,7 @@ class RequestColumns:
             *later_fields,
         ) = map(list, plain)
         self._restore_added_fields(later_fields)
-        for name, data in zip(_COLUMNS, columns, strict=False):
+        for name, data in zip((*_COLUMNS, *_MOMENT_COLUMNS), columns, strict=False):
             column = getattr(self, name)
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
         for name, items in zip(_TABLES, tables, strict=True):
@@ -425,6 +436,13 @@ class RequestColumns:
             return None
         return self.attributions.values[self._attribution_numbers[index]]
 
+    def moment(self, seq: int) -> Moment:
+        """Return the primary's local time at event `seq` or, if the event does not record it, its log time."""
+        index = bisect_right(self._moment_seqs, seq) - 1
+        if index < 0 or self._moment_seqs[index] != seq:
+            return Moment.of(log_time_in(self.zone, self.ts_us(seq)))
+        return Moment(date.fromordinal(self._moment_days[index]), self._moment_minutes[index])
+
     def person(self, seq: int) -> str | None:
         """Return the name of the person or token that caused an event, if it was recorded."""
         attribution = self.attribution(seq)
@@ -435,7 +453,9 @@ class RequestColumns:
         return {attribution.name for attribution in self.attributions.values if attribution.name}
 
     def is_undone(self, row: int) -> bool:
-        """Return whether the undo of an import withdrew or dismissed a request."""
+        """Return whether an undo withdrew a request, or the undo of an import dismissed it."""
+        if row in self.dated_releases and self.dated_releases[row].is_undo:
+            return bool(self.ended[row])
         attribution = self.attribution(self.dismissed.get(row) or self.ended[row])
         return attribution is not None and bool(attribution.undone_import_id)
 

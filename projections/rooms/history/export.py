@@ -29,7 +29,7 @@ _SKIPPABLE_EVENTS: Final = frozenset(
     (name, offset + version)
     for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
     for version in range(1, events.VERSIONS[name] + 1)
-    for offset in (0, events.ATTRIBUTED)
+    for offset in (0, events.ATTRIBUTED, events.STAMPED)
 )
 """The (type, version) pairs of events that define no names needed to export later events."""
 
@@ -41,7 +41,7 @@ class EventExporter:
 
     Rooms, terms, programs and policies appear by name, and deadlines in µs. Every body with a `transaction_id` has a
     `faculty_id`. `program` is the registered name; `asked_as` is present only if the request used a different name, and
-    `attribution` only if the event has one. The body of another application's event is a list.
+    `attribution` and `moment` only if the event has them. The body of another application's event is a list.
     """
 
     def __init__(self) -> None:
@@ -126,6 +126,8 @@ class EventExporter:
         body = self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
         if (attribution := events.attribution_of(entry)) is not None:
             body["attribution"] = {name: value for name, value in attribution._asdict().items() if value}
+        if (moment := events.moment_of(entry)) is not None:
+            body["moment"] = str(moment)
         return body
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
@@ -140,9 +142,9 @@ class EventExporter:
                     | self._requirement_fields(record)
                     | self._proposal_fields(record, ts_us)
                 )
-            case events.Confirmed() | events.Rejected() | events.Expired() | events.Reinstated():
+            case events.Confirmed() | events.Rejected() | events.Expired():
                 return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
-            case events.Released():
+            case events.Released() | events.Reinstated():
                 return _release_body(record, request_id)
             case events.Denied():
                 return (
@@ -242,10 +244,18 @@ class EventExporter:
         }
 
 
-def _release_body(record: events.Released, request_id: str | bytes) -> Body:
+def _release_body(record: events.Released | events.Reinstated, request_id: str | bytes) -> Body:
     body = {"transaction_id": transaction_id_of(request_id), "faculty_id": record.faculty_id, "reason": record.reason}
-    periods = [Period(*period).texts() for period in record.at or ()]
-    optional_fields = {"since": record.since, "at": periods, "by_import": record.by_import}
+    if isinstance(record, events.Reinstated):
+        optional_fields: Body = {"skipped": [Period(*period).texts() for period in record.skipped]}
+    else:
+        periods = [Period(*period).texts() for period in record.at or ()]
+        optional_fields = {
+            "since": record.since,
+            "at": periods,
+            "by_import": record.by_import,
+            "is_undo": record.is_undo,
+        }
     return body | {name: value for name, value in optional_fields.items() if value}
 
 

@@ -14,7 +14,6 @@ from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
 from projections.rooms.directory.events import DirectoryEvent, GrantsRevoked, LinkRedeemed, public_fields
-from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.periods import ALWAYS, NEVER
 from projections.rooms.domain.placements import Placements
@@ -110,11 +109,7 @@ class RequestHistory(HistoryLookups):
     def _apply_event(self, entry: LogEntry) -> _Subject:
         record = record_of(entry)
         if entry.version > events.ATTRIBUTED:
-            self._attributed_seqs.append(self.seq)
-            attribution, known_count = Attribution(*entry.body[-1]), len(self.attributions.values)
-            self._attribution_numbers.append(self.attributions.intern(attribution))
-            if attribution.undone_import_id and len(self.attributions.values) > known_count:  # the undo's first event
-                self._reopen_denials(attribution.undone_import_id)
+            self._add_moment_and_attribution(entry)
         if kind := _KIND_NUMBERS.get(entry.type):
             if type(record) is events.Reinstated:
                 return kind, self._reinstate(entry, record)
@@ -151,6 +146,18 @@ class RequestHistory(HistoryLookups):
                 self.programs.setdefault(program, record.program)
                 self._last_sent_names[program] = record.program
         return self._add_event_summary(entry, record._asdict())
+
+    def _add_moment_and_attribution(self, entry: LogEntry) -> None:
+        if (moment := events.moment_of(entry)) is not None:
+            self._moment_seqs.append(self.seq)
+            self._moment_days.append(moment.day.toordinal())
+            self._moment_minutes.append(moment.minute)
+        if (attribution := events.attribution_of(entry)) is not None:
+            known_count = len(self.attributions.values)
+            self._attributed_seqs.append(self.seq)
+            self._attribution_numbers.append(self.attributions.intern(attribution))
+            if attribution.undone_import_id and len(self.attributions.values) > known_count:  # the undo's first event
+                self._reopen_denials(attribution.undone_import_id)
 
     def _reopen_denials(self, import_id: str) -> None:
         for row, seq in list(self.dismissed.items()):
@@ -215,7 +222,7 @@ class RequestHistory(HistoryLookups):
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
             self._release_numbers[row] = self._releases.intern(ReleaseRecord(entry.actor, record.reason))
-            if record.at is not None or record.by_import or row in self.dated_releases:
+            if record.at is not None or record.by_import or record.is_undo or row in self.dated_releases:
                 self.dated_releases[row] = record
         else:
             self.answered[row] = self.seq

@@ -19,6 +19,7 @@ from projections.rooms.events import Corrected, Released, TermDated
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state.term import TransactionKey
 from projections.rooms.state.write_model import WriteModel
+from projections.rooms.upcast import record_of
 
 
 class ChangePreview(NamedTuple):
@@ -53,18 +54,17 @@ def _changed_bookings(
     state: WriteModel, event: Event
 ) -> Iterator[tuple[TransactionKey, tuple[BookingState, BookingState]]]:
     """Yield the states before and after an event of each booking that it concerns."""
-    if event.type == Corrected.__name__:
-        for key, (requirements, placements, _) in allocations_after(Corrected(*event.body), state.placements).items():
+    record = record_of(event)
+    if isinstance(record, Corrected):
+        for key, (requirements, placements, _) in allocations_after(record, state.placements).items():
             booking = booking_from_state(state, key)
             yield key, (booking, booking._replace(requirements=requirements, placements=placements))
-    elif event.type == Released.__name__:
-        release = Released(*event.body)
-        booking = booking_from_state(state, key := (release.faculty_id, event.request_id))
-        yield key, (booking, booking._replace(released=Times.during(release.at)))
-    elif event.type == TermDated.__name__:
-        number, *dates = event.body
-        calendar = TermCalendar.from_plain(*dates)
-        for term in (term for term in state.terms.values() if term.number == number):
+    elif isinstance(record, Released):
+        booking = booking_from_state(state, key := (record.faculty_id, event.request_id))
+        yield key, (booking, booking._replace(released=Times.during(record.at)))
+    elif isinstance(record, TermDated):
+        calendar = TermCalendar.from_plain(record.first, record.last, record.pauses)
+        for term in (term for term in state.terms.values() if term.number == record.number):
             confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
             for key in (*confirmed_requests, *term.past):
                 booking = booking_from_state(state, key)

@@ -103,10 +103,14 @@ BEST_FIT: Final = "best-fit/1"
 PLANNED: Final = 3
 """The number of the policy for requests that get their planned room (`projections.rooms.policies.planned`)."""
 
+OVER_CAPACITY: Final = 4
+"""The number that records an operator's choice of a room with too few seats."""
+
 POLICY_NAMES: Final[dict[int, str]] = {
     **{policy.number: policy.name for policy in POLICIES.values()},
     2: BEST_FIT,
     PLANNED: "planned/1",
+    OVER_CAPACITY: "over-capacity/1",
 }
 
 

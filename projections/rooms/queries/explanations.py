@@ -31,7 +31,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, allocation_
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
-from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
+from projections.rooms.policies.base import OVER_CAPACITY, PLANNED, POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import (
     BY_FIT,
     available_rooms,
@@ -248,7 +248,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
     vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_rooms_during(number - 1, hours))
     free_rooms = vacant_rooms & allowed_rooms
 
-    planned_selection = chronicle.proposed_rooms(row) if parameters.policy == PLANNED else None
+    planned_selection = chronicle.proposed_rooms(row) if parameters.policy in (PLANNED, OVER_CAPACITY) else None
     selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs

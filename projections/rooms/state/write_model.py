@@ -348,14 +348,11 @@ class WriteModel:
         term = self._terms_by_number[record.number]
         room_changes, split = [], {}
         for transaction, (requirements, placements, _) in allocations_after(record, self.placements).items():
-            outcome, hours = self.find_outcome(*transaction), requirements.times
+            outcome = self.find_outcome(*transaction)
             assert outcome is not None
-            full_placements = [placement for placement in placements if placement.times == Times.of(hours)]
-            if len(full_placements) < len(placements):
-                split[transaction] = SplitAllocation(
-                    tuple(placement for placement in placements if placement not in full_placements), is_weekly(hours)
-                )
-            new_rooms = build_room_set(term, *selection_of(term.catalog, full_placements), hours)
+            new_rooms, partial_rooms = _divide_placements(term, placements, requirements.times)
+            if partial_rooms.placements:
+                split[transaction] = partial_rooms
             room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
             if requirements != outcome.fit:
                 term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
@@ -451,12 +448,12 @@ class WriteModel:
         term = self._terms_by_number[outcome.term]
         transaction = body[0], event.request_id
         rooms = unsplit_rooms(term, transaction, outcome)
-        _, _, _, released_at, by_import = body
+        _, _, _, released_at, by_import, _ = body
         past = (
             remaining_after_release(self.placements(transaction)[1], Times.during(released_at)) if released_at else ()
         )
         # The releases of older imports have no attribution, and must leave the state's digest as it was.
-        if by_import and event.version > events.ATTRIBUTED:
+        if by_import and events.attribution_of(event) is not None:
             term.reinstatable[transaction] = term.split.get(transaction, SplitAllocation((), is_weekly=False))
         term.remove_split_allocation(transaction)
         term.release(rooms)
@@ -469,9 +466,13 @@ class WriteModel:
         outcome = self.find_outcome(*transaction)
         assert outcome is not None and outcome.released_seq, "only a released allocation can be reinstated"
         term = self._terms_by_number[outcome.term]
-        split_rooms = {placement.room for placement in term.reinstatable[transaction].placements}
-        classrooms, labs, mobile = (tuple(room for room in kind if room not in split_rooms) for kind in outcome.rooms)
-        term.reinstate(transaction, build_room_set(term, classrooms, labs, mobile, outcome.hours))
+        _, _, skipped = body
+        placements = placements_of(outcome, term.reinstatable[transaction])
+        if skipped:
+            placements = remaining_after_release(placements, Times.during(skipped))
+            outcome = outcome._replace(now=RoomSelection(*selection_of(term.catalog, placements)))
+        rooms, term.reinstatable[transaction] = _divide_placements(term, placements, outcome.hours)
+        term.reinstate(transaction, rooms)
         term.count_transaction(self.shares.count_transaction(term.number, body[0], outcome.program_id))
         self.sessions.replace(transaction_lookup_key(*transaction), outcomes.pack_released(0, outcome))
 
@@ -515,6 +516,14 @@ def placements_of(outcome: TransactionOutcome, split: SplitAllocation | None) ->
         partial_placements.get(placement.room, placement)
         for placement in initial_placements(outcome.rooms, outcome.hours)
     )
+
+
+def _divide_placements(term: Term, placements: Placements, hours: Hours) -> tuple[RoomSet, SplitAllocation]:
+    """Return the rooms that an allocation has at all its times, and its other placements."""
+    full_placements = [placement for placement in placements if placement.times == Times.of(hours)]
+    partial_placements = tuple(placement for placement in placements if placement not in full_placements)
+    rooms = build_room_set(term, *selection_of(term.catalog, full_placements), hours)
+    return rooms, SplitAllocation(partial_placements, is_weekly(hours))
 
 
 def unsplit_rooms(term: Term, taker: TransactionKey, stored: TransactionOutcome) -> RoomSet:

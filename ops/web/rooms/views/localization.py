@@ -137,7 +137,7 @@ def release_start_day(event: LogEvent, history: RequestHistory, translate: Trans
     """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
     row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
     release = None if row is None else history.dated_release_at(row, event.seq)
-    return date_in_words(parse_date(release.since), translate) if release and release.at is not None else ""
+    return date_in_words(parse_date(release.since), translate) if release and release.since else ""
 
 
 def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:

@@ -18,10 +18,12 @@ from nodes.rooms.wire.schema import (
     ReleaseRequest,
     to_wire_map,
 )
+from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Change
-from projections.rooms.directory.events import DirectoryActivated, GrantCreated, ImportStarted
+from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
+from projections.rooms.domain.requirements import Requirements
 from tests.unit.nodes.rooms.server.simulated_frontend import LIB, SOL, SimulatedFrontend, msgpack
 from tests.unit.rooms.directory.office import grant, holder_of
 from tests.unit.rooms.directory.test_changes import ANA, CHANGES
@@ -100,6 +102,27 @@ def test_only_web_and_operator_keys_name_a_person_and_only_web_keys_a_role(front
 def test_trusted_keys_book_for_any_faculty_but_only_by_name(frontend, sender):
     assert ask(frontend, sender, NEW_BOOKING._replace(by_name=False)) == "FORBIDDEN"
     assert ask(frontend, sender, NEW_BOOKING) == "ACCEPTED"
+
+
+@pytest.mark.parametrize("pattern", ["async", "lbb"])
+@pytest.mark.parametrize(
+    ("sender", "role", "result"),
+    [
+        ("operator:ana", "", "ACCEPTED"),
+        ("web:a", "operator:local", "ACCEPTED"),
+        ("web:a", "faculty:3", "FORBIDDEN"),
+        ("web:a", "program:3/*", "FORBIDDEN"),
+        ("web:a", "", "FORBIDDEN"),
+        ("faculty:3", "", "FORBIDDEN"),
+        ("faculty:3", "operator:local", "FORBIDDEN"),
+    ],
+)
+def test_only_an_operator_books_a_room_that_is_too_small(frontend, sender, role, result, pattern):
+    assert ask(frontend, "operator:ana", DirectoryRequest("d", FormatLevelRaised(2))) == "ACCEPTED"
+    room = CATALOG.ids[-3]
+    request = NEW_BOOKING._replace(classrooms=1, labs=0, fit=Requirements(900), planned=room, planned_only=True)
+    request = request._replace(over_capacity=True, attribution=Attribution("Ana", PROXY, role=role) if role else None)
+    assert ask(frontend, sender, request, pattern) == result
 
 
 @pytest.mark.parametrize("sender", ["web:a", None])

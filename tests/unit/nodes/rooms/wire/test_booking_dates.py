@@ -10,6 +10,7 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.field_types import HOURS
 from nodes.rooms.wire.fields import check_unknown_fields
+from nodes.rooms.wire.messages import ReinstateRequest
 from nodes.rooms.wire.older_releases import ignored_fields, too_old_refusal
 from nodes.rooms.wire.schema import (
     InvalidMessage,
@@ -24,6 +25,7 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.encoding import DEPTH_MAX, Encoding, pack_single_payload
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Days, Proposal, Reserve
 from projections.rooms.domain.meeting_times import parse_meeting_times, week_mask
+from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 
 TODAY, FIRST, LAST = "2027-03-10", "2027-03-15", "2027-04-05"
@@ -149,6 +151,10 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
     [
         (RELEASE._replace(since=TODAY, by_import=True), "LIB"),
         (RELEASE._replace(first=FIRST), "LIB2"),
+        (RELEASE._replace(at=(Period(MONDAY),)), "LIB3"),
+        (RELEASE._replace(is_undo=True), "LIB3"),
+        (ReinstateRequest("t1", 1, "undone", 7), "REI"),
+        (ReinstateRequest("t1", 1, "undone", 7, at=(Period(MONDAY),)), "REI2"),
         (amending(seats=40, hours=MONDAY)._replace(since=TODAY), "COR"),
         (CORRECTION._replace(first=FIRST), "COR2"),
         (CORRECTION._replace(last=LAST), "COR2"),
@@ -162,11 +168,12 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         (amending(restores=(EXAM,)), "COR2"),
     ],
 )
-def test_requests_with_mandatory_new_fields_use_the_version_2_type_tag(request_, type_tag):
+def test_requests_with_mandatory_new_fields_use_a_later_type_tag(request_, type_tag):
     fields = sent_map(request_)
     assert fields["tipo"] == type_tag
+    assert wire.decode_requests(msgpack.packb(fields)).messages == [request_]
     [decoded] = wire.decode_requests(msgpack.packb(fields | {"tipo": type_tag[:3]})).messages
-    if type_tag.endswith("2"):
+    if type_tag[3:]:
         assert (decoded.field, decoded.reason.split(",")[0]) == ("tipo", f"must be {type_tag}")
     else:
         assert decoded == request_

@@ -1,0 +1,286 @@
+"""What format level 2 adds: moments, releases and reinstatements for periods, undo marks, digests and crowded rooms."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from projections.rooms import events
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.commands import CloseTerm, Reinstate, Release, TermChangeResult
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.directory.grants import TOKEN
+from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.policies.base import OVER_CAPACITY, PLANNED
+from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.placements import PlacementQuery
+from tests.unit.rooms.decisions.test_dated_bookings import (
+    FROM_TODAY,
+    MONDAY,
+    OPERATOR,
+    PAST,
+    ROOMS,
+    TERM,
+    TODAY,
+    Campus,
+    on,
+)
+from tests.unit.rooms.directory.office import grant, holder_of
+from tests.unit.rooms.driver import Driver
+
+NOW = Moment(date(2027, 3, 10), 9 * 60 + 30)
+IMPORT = Attribution("ana", COMMAND, import_id="import")
+
+
+class UpgradedCampus(Campus):
+    """A campus whose primary's clock shows `now`. `algebra` has room A1 on Mondays."""
+
+    def __init__(self, activation=FormatLevelRaised(MOMENTS_LEVEL)):  # noqa: B008 - immutable
+        self.now = datetime.fromisoformat(str(NOW))
+        Driver.__init__(self, RoomsMachine(ROOMS, local_time=lambda _: self.now))
+        self.begin_epoch()
+        self.change(activation)
+        self.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-03-22", "2027-03-26", "Spring break"),))
+        self.book("algebra", seats=15)
+
+    def change(self, event):
+        return self.do(ChangeDirectory("change", event, OPERATOR))
+
+    def release(self, name="algebra", **fields):
+        return self.do(Release(name, 1, OPERATOR, "test", **fields))
+
+    def release_by_import(self):
+        self.release(since=TODAY, by_import=True, attribution=IMPORT)
+        return self.batches[-1].last_seq
+
+    def reinstate(self, released_seq, at):
+        return self.do(Reinstate("algebra", 1, OPERATOR, "undone", released_seq, at=at))
+
+    def crowd(self, room="A2", seats=101, **fields):
+        requirements = Requirements(seats, hours=MONDAY, group="large")
+        fields = {"planned": room, "planned_only": True, "over_capacity": True, "fit": requirements} | fields
+        return self.reserve("large", 1, 0, term=TERM, accept=True, **fields)
+
+    def history(self):
+        """Return the history as restored from its snapshot, after auditing the log."""
+        assert check_rooms(self.batches) == []
+        history = RequestHistory()
+        history.restore(RequestHistory.of(self.batches).to_plain())
+        history.seq = self.batches[-1].last_seq
+        return history
+
+    def exported(self, event_type):
+        exporter = EventExporter()
+        rows = [row for batch in self.batches for row in exporter.export_batch(batch)]
+        return [row["body"] for row in rows if row["type"] == event_type][-1]
+
+    def rules_broken_by(self, event):
+        self.machine.evolve = lambda *_: None
+        self.commit(events.NAME, event)
+        return [violation.rule for violation in check_rooms(self.batches)]
+
+
+def weeks(*ranges):
+    return (Period(weeks=parse_week_ranges(ranges)),)
+
+
+@pytest.fixture
+def campus():
+    return UpgradedCampus()
+
+
+@pytest.fixture
+def mixed():
+    """A campus at the level of release 0.3.0."""
+    return UpgradedCampus(DirectoryActivated())
+
+
+def test_every_change_records_the_primarys_local_time(campus):
+    first_seq = campus.batches[-1].last_seq + 1
+    campus.move("algebra", "A1", "A2", FROM_TODAY)
+    campus.reinstate(campus.release_by_import(), None)
+    campus.reserve("imported", 1, 0, term=TERM, fit=Requirements(hours=MONDAY), accept=True, attribution=IMPORT)
+    campus.set_dates(TERM, None, "2027-04-16")
+    campus.now = datetime.fromisoformat("2027-03-11 00:00")
+    campus.do(CloseTerm(TERM, OPERATOR))
+    history = campus.history()
+    moments = [history.moment(seq) for seq in range(first_seq, history.seq + 1)]
+    assert moments == [NOW] * 6 + [Moment(date(2027, 3, 11), 0)]
+    assert [history.attribution(seq) for seq in (first_seq, first_seq + 1)] == [None, IMPORT]
+    assert campus.exported("TermClosed") == {"term": TERM, "moment": "2027-03-11 00:00"}
+
+
+def test_request_of_a_program_stays_in_its_short_form(campus):
+    assert {entry.version for entry in campus.events("Reserved", "Confirmed")} == {1, 3}
+
+
+def test_older_event_has_its_log_time_in_the_configured_zone(mixed):
+    mixed.now_us = int(datetime(2027, 3, 11, 2, 15, tzinfo=UTC).timestamp()) * 1_000_000
+    mixed.do(CloseTerm(TERM, OPERATOR))
+    history = mixed.history()
+    history.zone = ZoneInfo("America/Bogota")
+    assert str(history.moment(history.seq)) == "2027-03-10 21:15"
+    assert mixed.exported("TermClosed") == {"term": TERM}
+
+
+def test_new_features_name_the_command_that_activates_them(mixed):
+    refusals = [mixed.release(at=weeks("4")), mixed.release(is_undo=True), mixed.crowd()]
+    refusals.append(mixed.reinstate(mixed.release_by_import(), weeks("6-7")))
+    assert [(refusal.code, "aulario upgrade finish" in refusal.reason) for refusal in refusals] == [
+        ("NOT_ACTIVATED", True)
+    ] * 4
+
+
+def test_digest_of_an_import_is_logged_only_at_its_level(campus, mixed):
+    for each, optional_fields in ((campus, {"digest": "d1"}), (mixed, {})):
+        assert each.change(ImportStarted("import", TERM, (1,), "d1")).status == "ACCEPTED"
+        history = each.history()
+        summary = dict(history.event_summary(history.seq).body)
+        assert summary == {"import_id": "import", "term": TERM, "faculty_ids": (1,), **optional_fields}
+        assert each.exported("ImportStarted").get("digest") == optional_fields.get("digest")
+
+
+def test_release_for_periods_keeps_the_other_meetings_whole(campus):
+    overlaps_week_one = Period(parse_meeting_times(["MO 09:00-09:30"]), parse_week_ranges(["1"]))
+    assert campus.release(at=(overlaps_week_one, *weeks("4-53"))).code == "RELEASED"
+    assert campus.meetings("algebra") == PAST[1:]
+    for day, room in (("2027-02-22", "A1"), ("2027-03-01", "A2"), ("2027-03-15", "A1")):
+        assert campus.book(day, **on(day)).classrooms == (room,)
+    campus.history()
+
+
+@pytest.mark.parametrize("fields", [{"at": ()}, {"at": (Period(),)}, {"at": weeks("4"), "first": TODAY}])
+def test_release_for_unclear_periods_is_refused(campus, fields):
+    assert campus.release(**fields).code == "BAD_FIELD"
+
+
+def test_reinstatement_skips_meetings_whose_room_was_used_meanwhile(campus):
+    released_seq = campus.release_by_import()
+    assert campus.book("talk", **on("2027-03-15")).classrooms == ("A1",)
+    assert campus.reinstate(released_seq, None).code == "NOT_FREE"
+    for _ in range(2):  # the second is a retry
+        assert isinstance(campus.reinstate(released_seq, weeks("5-53")), TermChangeResult)
+    assert campus.meetings("algebra") == [*PAST, "03-29 08:00 A1", "04-05 08:00 A1"]
+    history = campus.history()
+    assert PlacementQuery(history, TERM).unplaced_sections() == []
+    [booking] = history.bookings_with_id("algebra")
+    assert campus.machine.inventory.placements((1, "algebra")) == (booking.requirements, booking.placements)
+    assert campus.exported("Reinstated")["skipped"] == [{"hours": ["MO 08:00-10:00"], "weeks": ["4"]}]
+    assert [entry.type for entry in campus.events()[-2:]] == ["Reinstated", "Corrected"]
+
+
+def test_reinstatement_drops_a_room_that_served_only_skipped_meetings(campus):
+    campus.move("algebra", "A1", "A3", on("2027-03-15"))
+    campus.move("algebra", "A1", "A2", on("2027-04-05"))
+    campus.reinstate(campus.release_by_import(), weeks("6-7"))
+    assert campus.meetings("algebra") == [*PAST, "03-29 08:00 A1", "04-05 08:00 A2"]
+    assert campus.book("talk", seats=60, **on("2027-03-15")).classrooms == ("A3",)
+    campus.history()
+
+
+def test_reinstatement_that_skips_nothing_is_one_event(campus):
+    campus.reinstate(campus.release_by_import(), weeks("4-53"))
+    assert campus.events()[-1].type == "Reinstated"
+    assert len(campus.meetings("algebra")) == 6
+
+
+def test_reinstatement_of_no_meeting_is_refused(campus):
+    campus.release(by_import=True, attribution=IMPORT)
+    assert campus.reinstate(campus.batches[-1].last_seq, weeks("20")).code == "BAD_FIELD"
+
+
+@pytest.mark.parametrize("is_undo", [False, True])
+def test_denial_needs_a_decision_again_only_after_an_undo(campus, is_undo):
+    campus.book("first", seats=60)
+    assert campus.book("second", seats=60).status == "DENIED"
+    offer = Requirements(60, hours=parse_meeting_times(["TU 08:00-10:00"]), group="second")
+    campus.reserve("offer", 1, 0, term=TERM, fit=offer, accept=True)
+    assert not open_denials(campus.history(), TERM)
+    campus.release("offer", is_undo=is_undo)
+    assert len(open_denials(campus.history(), TERM)) == is_undo
+    assert campus.exported("Released").get("is_undo", False) == is_undo
+
+
+def test_class_in_a_room_that_is_too_small_keeps_its_enrollment(campus):
+    assert campus.crowd(over_capacity=False).code == "NO_SUCH_ROOM"
+    result = campus.crowd()
+    assert (result.classrooms, result.fit.seats) == (("A2",), 101)
+    assert campus.crowd() == result
+    body, history = campus.exported("Reserved"), campus.history()
+    assert (body["policy"], body["seats"]) == ("over-capacity/1", 101)
+    [booking] = history.bookings_with_id("large")
+    assert build_explanation(history, booking.number).classrooms == 1
+
+
+def test_room_that_is_large_enough_is_not_recorded_as_too_small(campus):
+    campus.crowd(seats=40)
+    assert campus.exported("Reserved")["policy"] == "planned/1"
+
+
+@pytest.mark.parametrize(
+    ("fields", "code"),
+    [
+        ({"room": "A1"}, "NOT_FREE"),
+        ({"fit": Requirements(101, ("projector",), hours=MONDAY)}, "NO_SUCH_ROOM"),
+        ({"room": None}, "BAD_FIELD"),
+        ({"planned_only": False}, "BAD_FIELD"),
+    ],
+)
+def test_request_over_capacity_waives_only_the_seats_of_one_room(campus, fields, code):
+    assert campus.crowd(**fields).code == code
+
+
+def crowded_event(policy):
+    reserved = events.Reserved(1, 1, 1, 1, 0, False, policy, 5_000, (1,), (), (), seats=101, hours=MONDAY)
+    return events.event_of(reserved, "faculty:1", "forged")
+
+
+def test_audit_accepts_too_few_seats_only_if_an_operator_chose_them():
+    assert UpgradedCampus().rules_broken_by(crowded_event(OVER_CAPACITY)) == []
+    assert UpgradedCampus().rules_broken_by(crowded_event(PLANNED)) == ["conservation"]
+    campus, token = UpgradedCampus(), grant("coordinator", "faculty:1", kind=TOKEN)
+    campus.change(GrantCreated(token))
+    event = events.with_attribution(crowded_event(OVER_CAPACITY), holder_of(token))
+    assert campus.rules_broken_by(events.with_moment(event, NOW)) == ["grant"]
+
+
+def operator_event(record):
+    return events.event_of(record, OPERATOR, "algebra")
+
+
+@pytest.mark.parametrize(
+    "event",
+    [
+        crowded_event(OVER_CAPACITY),
+        events.with_moment(operator_event(events.TermClosed(1)), NOW),
+        operator_event(events.Released(1, "test", at=weeks("4"))),
+        events.with_attribution(operator_event(events.Released(1, "test", is_undo=True)), IMPORT),
+        operator_event(ImportStarted("import", TERM, (1,), "d1")),
+    ],
+)
+def test_audit_reports_an_event_before_its_level(mixed, event):
+    assert mixed.rules_broken_by(event) == ["activation"]
+
+
+@pytest.mark.parametrize("moment", [None, Moment(NOW.day, 24 * 60), Moment("March 10", 0)])
+def test_audit_reports_a_change_without_a_valid_moment(campus, moment):
+    event = operator_event(events.TermClosed(1))
+    assert campus.rules_broken_by(event if moment is None else events.with_moment(event, moment)) == ["moment"]
+
+
+def test_audit_reports_a_reinstatement_that_skips_a_meeting_that_took_place(campus):
+    campus.release_by_import()
+    event = operator_event(events.Reinstated(1, "undone", weeks("3-4")))
+    assert campus.rules_broken_by(events.with_moment(event, NOW)) == ["past"]
