@@ -5,15 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import RequestHistory, TermRoomHistory
-from projections.rooms.queries.effects import booking_at
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
 
 ROOM: Final = "room"
 BUILDING: Final = "building"
@@ -80,7 +77,7 @@ def select_sections(
     term_history = history.terms[term]
     seq, catalog = term_history.last_seq or history.seq, term_history.catalog
     rooms = None
-    positions: Iterable[int] = term_history.given
+    positions = None
     if room is not None or building is not None:
         rooms = _selected_single_room_ids(term_history, room, building)
         positions = [
@@ -89,9 +86,9 @@ def select_sections(
             if set(candidate.parts or (candidate.id,)) & set(rooms)
         ]
     sections = tuple(
-        _build_calendar_section(history, term_history, row)
-        for row in _confirmed_rows(history, term_history, positions)
-        if program is None or program in _program_names(history, row)
+        _build_calendar_section(booking)
+        for booking in _bookings_with_meetings(history, term_history, positions)
+        if program is None or program in _program_names(booking)
     )
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 
@@ -123,8 +120,8 @@ def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names:
     """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
     terms = [history.terms[term_name] for term_name in term_names]
     if kind == PROGRAM:
-        rows = (row for term in terms for row in _confirmed_rows(history, term, term.given))
-        names = {*history.programs.values(), *(term_name for row in rows for term_name in _program_names(history, row))}
+        bookings = (booking for term in terms for booking in _bookings_with_meetings(history, term))
+        names = {*history.programs.values(), *(name for booking in bookings for name in _program_names(booking))}
     else:
         names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.current_rooms}
     if text in names:
@@ -132,54 +129,40 @@ def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names:
     return min((term_name for term_name in names if normalize_name(term_name) == normalize_name(text)), default=None)
 
 
-def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: Iterable[int]) -> list[int]:
+def _bookings_with_meetings(
+    history: RequestHistory, term: TermRoomHistory, positions: Iterable[int] | None = None
+) -> list[Booking]:
     """Return the confirmed requests with meetings that have or once had a room at one of these catalog positions."""
-    seq = term.last_seq or history.seq
-    marks: set[int] = set()
-    for position in positions:
-        marks.update(term.given.get(position, ()), (move.mark for move in term.moved.get(position, ())))
-    rows = sorted(row for row in {mark // 2 for mark in marks} if 0 < history.answered[row] <= seq)
-    return [row for row in rows if not history.ending_seq_at(row, seq) or history.past_placements(row, seq)]
+    bookings = history.bookings_in_rooms(term, positions, term.last_seq)
+    return [booking for booking in bookings if booking.state == CONFIRMED or booking.past_placements]
 
 
-def _program_names(history: RequestHistory, row: int) -> tuple[str, ...]:
+def _program_names(booking: Booking) -> tuple[str, ...]:
     """Return a request's program, and its further names with and without their last word."""
-    names = (history.parameters_of(row).fit or ANY).further_names
-    return history.program_of(row), *names, *(name.rpartition(" ")[0] or name for name in names)
+    names = booking.requirements.further_names
+    return booking.program, *names, *(name.rpartition(" ")[0] or name for name in names)
 
 
-def _build_calendar_section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
-    confirmed = history.answered[row]
-    own_seqs = [confirmed, *(version.seq for version in history.versions.get(row, ())[1:])]
-    for reinstatement in history.reinstatements.get(row, ()):
-        own_seqs += reinstatement.released_seq, reinstatement.seq
-    if history.dated_release_at(row, history.seq):
-        own_seqs.append(history.ended[row])
-    own_seqs.sort()
-    term_seqs = [seq for seq in (*term.date_change_seqs, *term.catalog_change_seqs) if seq > confirmed]
-    stamps = {
-        seq: ChangeStamp(sequence, history.ts_us(seq)) for sequence, seq in enumerate(sorted((*own_seqs, *term_seqs)))
-    }
-    return CalendarSection(
-        id=f"{history.transaction_id(row)}-{history.decided[row]}",
-        versions=tuple(
-            _build_section_version(booking_at(history, row, seq), term.catalog, stamps[seq]) for seq in own_seqs
-        ),
-        term_stamp=stamps[max(term_seqs, default=confirmed)],
-    )
+def _build_calendar_section(booking: Booking) -> CalendarSection:
+    steps = [step for step in booking.timeline(with_term_changes=True) if step.seq >= booking.answered_seq]
+    versions, term_stamp = [], ChangeStamp(0, steps[0].ts_us)
+    for sequence, step in enumerate(steps):
+        if step.kind in ("TermDated", "TermRelisted"):
+            term_stamp = ChangeStamp(sequence, step.ts_us)
+        else:
+            versions.append(_build_section_version(step.after, ChangeStamp(sequence, step.ts_us)))
+    return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
 
 
-def _build_section_version(booking: BookingState, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
-    """Describe a booking with the room names of `catalog`, which is the current one."""
-    requirements = booking.requirements
-    placements = []
+def _build_section_version(booking: Booking, change_stamp: ChangeStamp) -> SectionVersion:
+    """Describe a booking with the current names of its rooms."""
+    requirements, names, placements = booking.requirements, booking.full_name, []
     for placement in booking.placements:
-        room = catalog.rooms[placement.room]
+        room = booking.term.catalog.rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
-    names = " / ".join((display_name(booking.program, requirements), *requirements.also))
     return SectionVersion(
-        hours=requirements.times,
-        meetings=Times.of(requirements.times) - booking.released,
+        hours=booking.hours,
+        meetings=Times.of(booking.hours) - booking.to_state().released,
         is_all_week=not requirements.hours,
         placements=tuple(placements),
         summary=names if requirements.title in names else f"{names}: {requirements.title}",

@@ -1,26 +1,20 @@
-"""Internal: find the bookings, steps and occupants of a history by number, id, term, room or event."""
+"""Internal: find the bookings and steps of a history by number, id, term, room or event."""
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import compress
-from operator import itemgetter
 
-from projections.rooms.domain.meeting_times import Hours, has_weeks_per_meeting, hours_overlap
-from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.term_calendar import is_weekly, requested_times, times_within_term
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.history.booking import Booking, Step
-from projections.rooms.history.columns import KINDS, NOTE, RESULTS, RequestColumns
+from projections.rooms.history.columns import KINDS, NOTE, RESULTS
+from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.records import (
-    OccupiedRoom,
-    RoomReassignment,
     TermRoomHistory,
 )
 
 
-class HistoryLookups(RequestColumns):
+class HistoryLookups(RoomOccupants):
     """The lookups of `RequestHistory`. They return bookings as they were after event `at`, by default the latest."""
 
     def booking(self, row: int, at: int | None = None) -> Booking:
@@ -49,7 +43,7 @@ class HistoryLookups(RequestColumns):
             return
         first = self.row_count_until(max(term_history.opened_seq, after))
         end = self.row_count_until(term_history.closed_seq or self.seq)
-        is_wanted = self.result[first:end].translate(bytes(state in states for state in RESULTS).ljust(256, b"\0"))
+        is_wanted = self.result[first:end].translate(_state_table(states))
         for row in compress(range(first, end), is_wanted):
             if self.term_of(row) == term:
                 yield Booking(self, row, self.seq)
@@ -66,17 +60,31 @@ class HistoryLookups(RequestColumns):
         return [Booking(self, row, seq) for row in sorted({mark // 2 for mark in marks})]
 
     def revised_bookings(self, term: str, at: int | None = None) -> list[Booking]:
-        """Return a term's bookings that a correction has ever moved or amended, oldest first."""
-        return [self.booking(row, at) for row in sorted(self.versions) if self.term_of(row) == term]
+        """Return a term's bookings that a correction has moved or amended, oldest first."""
+        bookings = (self.booking(row, at) for row in sorted(self.versions) if self.term_of(row) == term)
+        return [booking for booking in bookings if booking.revision_seqs]
 
     @property
     def has_revisions(self) -> bool:
         return bool(self.versions)
 
+    def oversized_bookings(self, term: TermRoomHistory, at: int) -> list[Booking]:
+        """Return the bookings that need more seats than a room which was proposed to them has."""
+        rows = set[int]()
+        for position, room in enumerate(term.catalog_at(at).rooms):
+            for mark in term.given.get(position, ()):
+                if 0 < room.seats < (self.parameters_at(mark // 2, at).fit or ANY).seats:
+                    rows.add(mark // 2)
+        return [self.booking(row, at) for row in rows]
+
     def past_bookings(self, term: str, at: int | None = None) -> list[Booking]:
         """Return a term's released bookings that keep the rooms of their past meetings, in order of release."""
         bookings = (self.booking(row, at) for row in self.dated_releases if self.term_of(row) == term)
         return [booking for booking in bookings if booking.past_placements]
+
+    def booking_of_event(self, seq: int) -> Booking | None:
+        """Return the booking after an event of one request, or None for another event, such as a correction."""
+        return Booking(self, self.subjects[seq - 1], seq) if self.kinds[seq - 1] else None
 
     def steps_at(self, seq: int) -> list[Step]:
         """Return the step of each booking that event `seq` names. An event of a whole term names none."""
@@ -98,108 +106,38 @@ class HistoryLookups(RequestColumns):
             if types is None or self.event_type(index + 1) in types:
                 yield index + 1
 
-    # -- occupants
+    def search(
+        self,
+        matches: Callable[[Booking], bool],
+        term: str | None = None,
+        reported_states: Collection[str] | None = None,
+        before: int | None = None,
+    ) -> Iterator[Booking]:
+        """Yield the matching bookings with a number below `before`, newest first.
 
-    def occupied_hours(self, holder: OccupiedRoom, seq: int) -> Sequence[Hours]:
-        """Return when an occupant uses its room after event `seq`, in the format of `Requirements.times`.
-
-        This is the request's own times unless it has the room for only some of them.
+        `matches` may read only a booking's program and parameters, because it is called once for all that share them.
         """
-        parameters = self.parameters_at(holder.row, seq)
-        hours = (parameters.fit or ANY).times
-        times = self.placed_times(holder.row, holder.position, seq) if holder.row in self.versions else None
-        if times is None or times == Times.of(hours):
-            if not has_weeks_per_meeting(hours):
-                return (hours,)
-            times = Times.of(hours)
-        calendar = self.terms[parameters.term].calendar_at(seq)
-        return [period.times for period in times_within_term(calendar, times, is_weekly(hours)).periods()]
+        end = self.row_count_until(self.seq if before is None else before - 1)
+        is_wanted = self.result[:end].translate(_state_table(RESULTS if reported_states is None else reported_states))
+        if reported_states is not None:
+            for row in self.versions:
+                if row < end:
+                    is_wanted[row] = self.result_of(row) in reported_states
+        first = self.row_count_until(self.terms[term].opened_seq) if term in self.terms else 0
+        known: dict[tuple[int, int], bool] = {}
+        while (end := is_wanted.rfind(1, first, end)) >= 0:
+            key = self.asker[end], self.wish[end]
+            if key not in known:
+                known[key] = term in (None, self.term_of(end)) and matches(self.booking(end))
+            if known[key]:
+                yield self.booking(end)
 
-    def is_occupying(self, holder: OccupiedRoom, seq: int, hours: Hours) -> bool:
-        """Return whether an occupant kept a request for `hours` from getting its room after event `seq`."""
-        parameters = self.parameters_at(holder.row, seq)
-        occupant_hours, calendar = (parameters.fit or ANY).times, self.terms[parameters.term].calendar_at(seq)
-        if not hours or (calendar is None and holder.row not in self.versions):
-            return hours_overlap(occupant_hours, hours)
-        times = (
-            self.placed_times(holder.row, holder.position, seq)
-            if holder.row in self.versions
-            else Times.of(occupant_hours)
-        )
-        if not occupant_hours and times == ALWAYS:
-            return True
-        return times_within_term(calendar, times, is_weekly(occupant_hours)).overlaps(requested_times(calendar, hours))
-
-    def conflict_predicate(self, seq: int, hours: Hours) -> Callable[[int, int], bool]:
-        """Return `is_occupying` as a function of a position and a mark of one term. It tests equal times only once."""
-        known: dict[Hours, bool] = {}
-
-        def conflicts(position: int, mark: int) -> bool:
-            if mark // 2 in self.versions:
-                return self.is_occupying(self.occupant_of_mark(position, mark, seq), seq, hours)
-            requirements = self.wishes.values[self.wish[mark // 2]].fit or ANY
-            if (times := requirements.times) not in known:
-                known[times] = self.is_occupying(self.occupant_of_mark(position, mark, seq), seq, hours)
-            return known[times]
-
-        return conflicts
-
-    def room_occupants(
-        self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None
-    ) -> Iterator[OccupiedRoom]:
-        """Yield the occupants of a term's rooms after event `seq`. A room shared by the hour may have several.
-
-        `rooms` limits the result to these single rooms and the joined rooms that contain them.
-        """
-        catalog_rooms = term.catalog_at(seq).rooms
-        for position in (position for position in term.used_positions() if position < len(catalog_rooms)):
-            room = catalog_rooms[position]
-            if rooms is None or room.id in rooms or (room.parts and any(part in rooms for part in room.parts)):
-                for mark in self.occupant_marks(term, position, seq):
-                    yield self.occupant_of_mark(position, mark, seq)
-
-    def occupant_marks(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
-        """Return the occupants of one room after event `seq` as marks (see `TermRoomHistory`), oldest first."""
-        proposal_marks, ended_seqs = term.given.get(position, ()), self.ended
-        end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.row_count_until(seq))
-        reassignments: Sequence[RoomReassignment] = term.moved.get(position, ())
-        if reassignments:
-            reassignments = reassignments[: bisect_right(reassignments, seq, key=itemgetter(0))]
-        if position in term.shared:
-            marks = (
-                _shared_room_occupants(proposal_marks[:end], reassignments) if reassignments else proposal_marks[:end]
-            )
-        else:
-            marks = self._latest_occupant(proposal_marks[end - 1 : end], reassignments)
-        if self.reinstatements:
-            return [mark for mark in marks if not self.ending_seq_at(mark // 2, seq)]
-        return [mark for mark in marks if not 0 < ended_seqs[mark // 2] <= seq]
-
-    def occupant_of_mark(self, position: int, mark: int, seq: int) -> OccupiedRoom:
-        """Describe a result of `occupant_marks`."""
-        return OccupiedRoom(position, mark // 2, not 0 < self.answered[mark // 2] <= seq, bool(mark % 2))
-
-    def _latest_occupant(
-        self, proposal_marks: Sequence[int], reassignments: Sequence[RoomReassignment]
-    ) -> Sequence[int]:
-        """Return the latest request that was given a room for the whole week, by proposal or correction, if any.
-
-        The request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
-        """
-        if reassignments and (not proposal_marks or reassignments[-1].seq > self.decided[proposal_marks[0] // 2]):
-            return [reassignments[-1].mark] if reassignments[-1].is_given else ()
-        return proposal_marks
+    def distinct_requirements(self, term: str, states: Collection[str] = RESULTS) -> Iterator[Requirements]:
+        """Yield the requirements of a term's bookings in these states, without reading each of many equal ones."""
+        indexes = set(compress(self.wish, self.result.translate(_state_table(states))))
+        return (parameters.fit or ANY for index, parameters in self.wishes.parameters_of_term(term) if index in indexes)
 
 
-def _shared_room_occupants(proposal_marks: Sequence[int], reassignments: Sequence[RoomReassignment]) -> Iterable[int]:
-    """Return the requests assigned to a room that is allocated by the hour, except those moved out by a correction.
-
-    Each request is returned as an integer: twice its index, plus one if it uses the room as a mobile lab.
-    """
-    marks = dict.fromkeys(proposal_marks)
-    for reassignment in reassignments:
-        if reassignment.is_given:
-            marks[reassignment.mark] = None
-        else:
-            del marks[reassignment.mark]
-    return marks
+def _state_table(states: Collection[str]) -> bytes:
+    """Return a table for `bytes.translate` that turns the column `result` into 1 for these states, and 0 for others."""
+    return bytes(state in states for state in RESULTS).ljust(256, b"\0")

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from itertools import pairwise
@@ -11,19 +10,17 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, LAB
-from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
-from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import Placements, selection_of
-from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.events import faculty_actor
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history import store
-from projections.rooms.history.records import MoveRecord, TermRoomHistory
-from projections.rooms.history.store import RESULTS, RequestHistory
+from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.request_schedules import schedule_of
-from projections.rooms.queries.upcoming import today_if_running, upcoming_times
+from projections.rooms.queries.room_versions import NO_ROOMS, RoomVersion, first_affected_day, room_versions
 
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
@@ -35,7 +32,6 @@ MOVED: Final = "moved"
 ADDED: Final = "added"
 RENAMED: Final = "renamed"
 AMENDED: Final = "amended"
-_NO_ROOMS: Final = RoomSelection((), (), ())
 
 
 @dataclass(slots=True)
@@ -113,6 +109,11 @@ class Allocation:
             RoomPlacement(names.get(room, room), dated_times) for room, dated_times in self.placements
         )
 
+    @property
+    def display_name(self) -> str:
+        """The name for people, which differs from the program and group after a rename."""
+        return (self.requirements or ANY).name or section_name(self.program, self.group)
+
     def has_room(self, room: str) -> bool:
         """Return whether the allocation includes `room`."""
         return room in self.classrooms or room in self.labs or room in self.mobile
@@ -154,40 +155,6 @@ class AllocationChange(NamedTuple):
     since_seq: int = 0
 
 
-class _AllocationVersion(NamedTuple):
-    """The rooms that an allocation has from event `seq` until they next change."""
-
-    seq: int
-    rooms: RoomSelection
-    placements: Placements = ()
-    fit: Requirements | None = None
-    """The placements and requirements are set only for allocations that were corrected."""
-
-    @property
-    def positions(self) -> tuple[int, ...]:
-        return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
-
-    @property
-    def is_cancelled(self) -> bool:
-        return self.fit is not None and self.fit.is_cancelled
-
-    def times(self) -> Mapping[int, Times]:
-        return {placement.room: placement.times for placement in self.placements}
-
-    def covers(self, other: _AllocationVersion) -> bool:
-        """Return whether this version has each room of `other` at all of its times there."""
-        own_times = self.times()
-        return not any(times - own_times.get(room, NEVER) for room, times in other.times().items())
-
-    def names(self, term: TermRoomHistory) -> tuple[str, ...]:
-        return term.catalog_at(self.seq).names(self.positions)
-
-    def overlapping(self, term: TermRoomHistory, room: int) -> set[int]:
-        """Return the catalog positions of this version's rooms that are `room` or share physical space with it."""
-        bits, room_mask = term.catalog_at(self.seq).bits, term.catalog.bits[room]
-        return {position for position in self.positions if position == room or bits[position] & room_mask}
-
-
 class AllocationHistory:
     """Query the allocations in a request history. Create a new query after more events have been applied.
 
@@ -196,9 +163,6 @@ class AllocationHistory:
 
     def __init__(self, past: RequestHistory, today: date | None = None) -> None:
         self._history, self._today = past, today
-        self._moves: defaultdict[int, list[MoveRecord]] = defaultdict(list)
-        for move in past.moves:
-            self._moves[move.row].append(move)
 
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term, in the order in which they were confirmed."""
@@ -210,13 +174,13 @@ class AllocationHistory:
 
         With `room`, yield only those whose latest rooms include it, a part of it, or a joined room that contains it.
         """
-        rows = self._confirmed_rows(term)
-        if room is not None:
-            term_history = self._history.terms[term]
-            if (position := term_history.position_of(room)) is None:
-                return iter(())
-            rows = [row for row in rows if self._current_version(row).overlapping(term_history, position)]
-        return map(self._build_allocation, rows)
+        if room is None:
+            return map(self._build_allocation, _in_order_of_confirmation(self._history.bookings(term)))
+        term_history = self._history.terms[term]
+        if (position := term_history.position_of(room)) is None:
+            return iter(())
+        bookings = self._bookings_near(term_history, position)
+        return (self._build_allocation(each) for each in bookings if self._last_version(each).overlapping(position))
 
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
         """Return one entry for each period in which an allocation had a room, in the order in which they began.
@@ -229,29 +193,22 @@ class AllocationHistory:
         if (position := term_history.position_of(room)) is None:
             return []
         periods: list[Allocation] = []
-        for row in self._confirmed_rows(term):
-            versions_of_rooms = self._room_versions(row)
-            if len(versions_of_rooms) == 1:
-                periods += (
-                    [self._build_allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
-                )
+        for booking in self._bookings_near(term_history, position):
+            versions = room_versions(booking)
+            if len(versions) == 1:
+                periods += [self._build_allocation(booking)] if versions[0].overlapping(position) else []
                 continue
-            start_versions: dict[int, _AllocationVersion] = {}
+            start_versions: dict[int, RoomVersion] = {}
             once_upcoming: set[int] = set()
-            for version in versions_of_rooms:
+            for version in versions:
                 # A move from today ends the period, although the past meetings keep the room.
-                upcoming = set(self._without_past_rooms(row, version, self._today).positions)
+                upcoming = set(version.from_day(self._today).positions)
                 once_upcoming |= upcoming
-                held_positions = version.overlapping(term_history, position) - (once_upcoming - upcoming)
-                periods += [
-                    self._build_room_history_entry(row, held_position, start_versions.pop(held_position), version.seq)
-                    for held_position in sorted(start_versions.keys() - held_positions)
-                ]
+                held_positions = version.overlapping(position) - (once_upcoming - upcoming)
+                for left in sorted(start_versions.keys() - held_positions):
+                    periods.append(self._build_period(booking, left, start_versions.pop(left), version.step))
                 start_versions = dict.fromkeys(sorted(held_positions), version) | start_versions
-            periods += [
-                self._build_room_history_entry(row, held_position, start, None)
-                for held_position, start in start_versions.items()
-            ]
+            periods += [self._build_period(booking, held, start, None) for held, start in start_versions.items()]
         return sorted(periods, key=attrgetter("seq"))
 
     def changes(
@@ -267,14 +224,14 @@ class AllocationHistory:
         if room is not None and position is None:
             return []
         changes = []
-        for row in self._confirmed_rows(term):
-            timeline = self._versions_with_renames(row, term_history)
-            later_versions = timeline[sum(version.seq <= since_seq for version in timeline) - 1 :]
-            steps = [step for step in pairwise(later_versions) if _versions_differ(*step, term_history, position)]
+        for booking in _in_order_of_confirmation(self._history.bookings(term)):
+            versions = room_versions(booking, is_complete=True)
+            later_versions = versions[max(sum(version.seq <= since_seq for version in versions) - 1, 0) :]
+            steps = [(old, new) for old, new in pairwise(later_versions) if old.differs_from(new, position)]
             if every_step:
-                changes += [self._net_change(row, term_history, [step]) for step in steps]
-            elif _versions_differ(later_versions[0], later_versions[-1], term_history, position):
-                changes.append(self._net_change(row, term_history, steps))
+                changes += [self._net_change(booking, [step]) for step in steps]
+            elif steps and later_versions[0].differs_from(later_versions[-1], position):
+                changes.append(self._net_change(booking, steps))
         return sorted(changes, key=attrgetter("changed_seq"))
 
     def rooms_in_use(self, term: str) -> tuple[int, int]:
@@ -294,8 +251,8 @@ class AllocationHistory:
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
-        rows = (row for row in self._confirmed_rows(term) if self._history.result_of(row) != store.RELEASED)
-        return [self._current_version(row).rooms for row in rows]
+        bookings = self._history.bookings(term, (store.CONFIRMED, store.CLOSED))
+        return [self._last_rooms(each) for each in bookings if each.confirmed_seq and not each.cancelled_seq]
 
     def term_summaries(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
@@ -303,11 +260,11 @@ class AllocationHistory:
         totals = {}
         for term_name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
-            selections = self._allocated_rooms(term_name)
+            selections, closing = self._allocated_rooms(term_name), closed_seq and history.event_summary(closed_seq)
             totals[term_name] = TermSummary(
                 opened=history.ts_us(term.opened_seq),
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
-                closed_by=None if closed_seq is None else self._actor_and_reason(closed_seq)[0],
+                closed_by=closing.actor if closing else None,
                 allocations=len(selections),
                 classrooms=sum(catalog.count_single_rooms(rooms.classrooms + rooms.mobile) for rooms in selections),
                 labs=sum(catalog.count_single_rooms(rooms.labs) for rooms in selections),
@@ -315,111 +272,30 @@ class AllocationHistory:
             )
         return totals
 
-    def _confirmed_rows(self, term: str) -> Sequence[int]:
-        """Return the row indexes of a term's requests that were ever confirmed, in order of confirmation."""
-        history, rows = self._history, []
-        confirmed_code, released_code, closed_code = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
-        for row in history.rows_of_term(term):
-            result = history.result[row]
-            was_confirmed_until_closing = result == closed_code and history.answered[row] != history.ended[row]
-            if result in (confirmed_code, released_code) or was_confirmed_until_closing:
-                rows.append(row)
-        return sorted(rows, key=history.answered.__getitem__)
+    def _bookings_near(self, term: TermRoomHistory, room: int) -> list[Booking]:
+        """Return the allocations that ever had a room which shared space with `room` in any of the term's lists."""
+        positions = {room}
+        for catalog in map(term.catalog_at, (term.opened_seq, *term.catalog_change_seqs)):
+            positions.update(position for position, bits in enumerate(catalog.bits) if bits & term.catalog.bits[room])
+        return _in_order_of_confirmation(self._history.bookings_in_rooms(term, positions))
 
-    def _room_versions(self, row: int) -> Sequence[_AllocationVersion]:
-        """Return an allocation's rooms at its confirmation and after each correction, reversed release and reversal."""
-        history, versions = self._history, self._history.versions.get(row, ())
-        original = versions[0].placements if versions else ()
-        original_requirements = history.parameters_at(row, 0).fit if versions else None
-        versions_of_rooms = [
-            _AllocationVersion(history.answered[row], history.proposed_rooms(row), original, original_requirements)
-        ]
-        for seq, _, placements in versions[1:]:
-            catalog = history.terms[history.term_of(row)].catalog_at(seq)
-            rooms = RoomSelection(*selection_of(catalog, placements))
-            versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.parameters_at(row, seq).fit))
-        for reinstatement in history.reinstatements.get(row, ()):
-            index = sum(version.seq < reinstatement.seq for version in versions_of_rooms)
-            reinstated = versions_of_rooms[index - 1]._replace(seq=reinstatement.seq)
-            versions_of_rooms[index:index] = _AllocationVersion(reinstatement.released_seq, _NO_ROOMS), reinstated
-        return versions_of_rooms
+    def _last_version(self, booking: Booking) -> RoomVersion:
+        return room_versions(booking)[-1].from_day(self._today)
 
-    def _current_version(self, row: int) -> _AllocationVersion:
-        return self._without_past_rooms(row, self._room_versions(row)[-1], self._today)
+    def _last_rooms(self, booking: Booking) -> RoomSelection:
+        return self._last_version(booking).rooms if booking.revision_seqs else booking.proposed_rooms
 
-    def _without_past_rooms(self, row: int, version: _AllocationVersion, day: date | None) -> _AllocationVersion:
-        """Return a version without the rooms that it has only before `day`, unless all of its meetings are earlier."""
-        if day is None or not version.placements:
-            return version
-        term, requirements = self._history.terms[self._history.term_of(row)], version.fit or ANY
-        dated_times = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
-        if (
-            today_if_running(dated_times.calendar, day) is None
-            or upcoming_times(dated_times, requirements, day) is None
-        ):
-            return version
-        placements = tuple(
-            placement._replace(times=upcoming.stored)
-            for placement in version.placements
-            if (upcoming := upcoming_times(dated_times._replace(stored=placement.times), requirements, day))
-        )
-        rooms = RoomSelection(*selection_of(term.catalog_at(version.seq), placements))
-        return version._replace(rooms=rooms, placements=placements)
-
-    def _first_affected_day(
-        self, term: TermRoomHistory, old_version: _AllocationVersion, new_version: _AllocationVersion
-    ) -> date | None:
-        """Return the day from which to compare two versions: today, or the first earlier day on which they differ."""
-        calendar = term.calendar_at(self._history.seq)
-        if self._today is None or calendar is None:
-            return None
-        old, new = old_version.times(), new_version.times()
-        pairs = [(old.get(room, NEVER), new.get(room, NEVER)) for room in old.keys() | new.keys()]
-        differences = calendar.occurrences(union((left - right) | (right - left) for left, right in pairs))
-        return min([self._today, *(occurrence.day for occurrence in differences[:1])])
-
-    def _versions_with_renames(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
-        """Return every version of an allocation's rooms, including renames.
-
-        The first version is empty, and so is the last if the allocation has ended.
-        """
-        versions_of_rooms = [_AllocationVersion(0, _NO_ROOMS), *self._room_versions(row)]
-        if ended_seq := self._history.ended[row]:
-            versions_of_rooms.append(_AllocationVersion(ended_seq, _NO_ROOMS))
-        for seq in term.catalog_change_seqs:
-            index = sum(version.seq < seq for version in versions_of_rooms)
-            relisted_version = versions_of_rooms[index - 1]._replace(seq=seq)
-            if relisted_version.names(term) != versions_of_rooms[index - 1].names(term):
-                versions_of_rooms.insert(index, relisted_version)
-        return versions_of_rooms
-
-    def _actor_and_reason(self, seq: int) -> tuple[str, str | None]:
-        """Return the actor and the reason of an event that began, changed or ended allocations."""
-        history = self._history
-        if (note := history.event_summary(seq)) is not None:
-            return note.actor, dict(note.body).get("reason")
-        row = history.subjects[seq - 1]
-        return (
-            history.release_record(row, seq)
-            if seq > history.answered[row]
-            else (faculty_actor(history.requester_of(row)[0]), None)
-        )
-
-    def _build_allocation(self, row: int) -> Allocation:
-        history = self._history
-        request, requester, seq = history.parameters_of(row), history.requester_of(row), history.answered[row]
-        program, ids = history.programs[requester[:2]], history.terms[request.term].catalog.ids
-        is_corrected = row in history.versions
-        classrooms, labs, mobile_labs = (
-            self._current_version(row).rooms if is_corrected else history.proposed_rooms(row)
-        )
+    def _build_allocation(self, booking: Booking) -> Allocation:
+        history, seq, term, program = self._history, booking.answered_seq, booking.term, booking.program
+        requirements, ids = booking.parameters.fit, term.catalog.ids
+        classrooms, labs, mobile_labs = self._last_rooms(booking)
         allocation = Allocation(
-            term=request.term,
-            faculty_id=requester.faculty_id,
-            faculty=history.faculties[requester.faculty_id],
-            program_id=requester.program_id,
+            term=term.name,
+            faculty_id=booking.faculty_id,
+            faculty=booking.faculty,
+            program_id=booking.program_id,
             program=program,
-            transaction_id=history.transaction_id(row),
+            transaction_id=booking.transaction_id,
             classrooms=[ids[room] for room in classrooms],
             labs=[ids[room] for room in labs] if labs else [],
             mobile=[ids[room] for room in mobile_labs] if mobile_labs else [],
@@ -427,51 +303,33 @@ class AllocationHistory:
             epoch=history.epoch(seq),
             seq=seq,
             hash=history.hash_of(seq).hex(),
-            request=history.decided[row],
-            requirements=request.fit,
-            person=person_of_event(history, history.decided[row]),
+            asked_as=None if booking.sent_program == program else booking.sent_program,
+            request=booking.number,
+            requirements=requirements,
+            person=booking.author,
         )
-        if requester.program != program:
-            allocation.asked_as = requester.program
-        if request.fit:
-            allocation.hours, allocation.weeks = (
-                hour_texts(request.fit.hours) or (),
-                week_texts(request.fit.weeks) if request.fit.weeks else (),
-            )
-            allocation.group, allocation.also = request.fit.group or None, request.fit.also
-        if is_corrected:
-            allocation.corrected = history.ts_us(history.versions[row][-1].seq)
-            placements = schedule_of(history, allocation.request, today=self._today).placements
+        if requirements:
+            allocation.hours = hour_texts(requirements.hours) or ()
+            allocation.weeks = week_texts(requirements.weeks) if requirements.weeks else ()
+            allocation.group, allocation.also = requirements.group or None, requirements.also
+        if revision_seqs := booking.revision_seqs:
+            allocation.corrected = history.ts_us(revision_seqs[-1])
+            placements = schedule_of(history, booking.number, today=self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)
-        if ended_seq := (is_corrected and history.cancelled_seq(row)) or history.ended[row]:
-            allocation.state = RELEASED if history.result_of(row) == store.RELEASED else CLOSED
-            allocation.ended = history.ts_us(ended_seq)
-            allocation.ended_by, allocation.reason = self._actor_and_reason(ended_seq)
-            allocation.ended_by_person = person_of_event(history, ended_seq)
+        if ended_seq := (revision_seqs and booking.cancelled_seq) or booking.ended_seq:
+            _mark_ended(allocation, booking.reported_state, booking.step_at(ended_seq))
         return allocation
 
-    def _partial_placements(self, row: int, placements: Placements, seq: int) -> tuple[RoomPlacement, ...]:
-        """Return placements as of event `seq` with their dates, or nothing if each covers all the request's times."""
-        parameters = self._history.parameters_at(row, seq)
-        term, hours = self._history.terms[parameters.term], parameters.fit.times if parameters.fit else ()
-        if all(placement.times == Times.of(hours) for placement in placements):
-            return ()
-        ids, calendar = term.catalog.ids, term.calendar_at(seq)
-        return tuple(RoomPlacement(ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements)
+    def _build_period(self, booking: Booking, position: int, start: RoomVersion, end: Step | None) -> Allocation:
+        """Return the entry of a room's history for one period in which an allocation had the room at `position`.
 
-    def _build_room_history_entry(
-        self, row: int, position: int, start: _AllocationVersion, end_seq: int | None
-    ) -> Allocation:
-        """Return the room-history entry for one period in which an allocation had the room at `position`.
-
-        `end_seq` is the correction that ended the period, or None if no correction did.
+        `end` is the step that ended the period, or None if it lasted as long as the allocation.
         """
-        history, seq = self._history, start.seq
-        catalog = history.terms[history.term_of(row)].catalog
-        classrooms, labs, mobile_labs = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
+        history, seq, ids = self._history, start.seq, booking.term.catalog.ids
+        classrooms, labs, mobile_labs = ([ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
-            self._build_allocation(row),
+            self._build_allocation(booking),
             classrooms=classrooms,
             labs=labs,
             mobile=mobile_labs,
@@ -480,65 +338,66 @@ class AllocationHistory:
             epoch=history.epoch(seq),
             seq=seq,
             hash=history.hash_of(seq).hex(),
+            person=booking.author if seq == booking.answered_seq else start.step.person,
         )
-        if seq != history.answered[row]:
-            period.person = person_of_event(history, seq)
-        last_seq = history.seq if end_seq is None else end_seq
-        if not history.placed_times(row, position, last_seq):
-            last_seq -= 1
-        room_placements = tuple(
-            placement for placement in history.placements(row, last_seq) if placement.room == position
-        )
-        period.placements = self._partial_placements(row, room_placements, last_seq)
-        if end_seq is not None:  # an amendment can end the period without a move
-            period.state, period.ended = RELEASED, history.ts_us(end_seq)
-            period.ended_by, period.reason = self._actor_and_reason(end_seq)
-            period.ended_by_person = person_of_event(history, end_seq)
-        for move in self._moves.get(row, ()):
-            if (move.seq, move.to) == (seq, position):
-                period.moved_from = None if move.room is None else catalog.ids[move.room]
-            elif (move.seq, move.room) == (end_seq, position) and move.to is not None:
-                period.state, period.moved_to = MOVED, catalog.ids[move.to]
+        last = booking if end is None else end.after
+        if not last.times_in(position):
+            last = last.at(last.seq - 1)
+        times = last.times_in(position)
+        is_partial = times and times != Times.of(last.hours)
+        period.placements = (RoomPlacement(ids[position], last.dated_times(times)),) if is_partial else ()
+        for move in start.step.moves:
+            if move.to == position:
+                period.moved_from = None if move.room is None else ids[move.room]
+        if end is not None:  # an amendment can end the period without a move
+            _mark_ended(period, RELEASED, end)
+            for move in end.moves:
+                if move.room == position and move.to is not None:
+                    period.state, period.moved_to = MOVED, ids[move.to]
         return period
 
-    def _net_change(
-        self, row: int, term: TermRoomHistory, steps: Sequence[tuple[_AllocationVersion, _AllocationVersion]]
-    ) -> AllocationChange:
+    def _net_change(self, booking: Booking, steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> AllocationChange:
         """Combine consecutive (before, after) versions of an allocation into one net change.
 
         The change is attributed to the last step that did more than rename rooms.
         """
-        old_version, new_version = steps[0][0], steps[-1][1]
-        if self._today is not None and (old_version.placements or new_version.placements):
-            is_added_or_ended = old_version.rooms is _NO_ROOMS or new_version.rooms is _NO_ROOMS
-            day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
-            old_version, new_version = (
-                self._without_past_rooms(row, old_version, day),
-                self._without_past_rooms(row, new_version, day),
-            )
-        moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
-        seq = moves[-1] if moves else new_version.seq
-        actor, reason = self._actor_and_reason(seq)
+        old_version, new_version, day = steps[0][0], steps[-1][1], self._today
+        if day is not None and (old_version.placements or new_version.placements):
+            if old_version.rooms is not NO_ROOMS and new_version.rooms is not NO_ROOMS:
+                day = first_affected_day(old_version, new_version, day)
+            old_version, new_version = old_version.from_day(day), new_version.from_day(day)
+        moves = [later.step for earlier, later in steps if earlier[1:] != later[1:]]
+        step = moves[-1] if moves else new_version.step
         return AllocationChange(
-            allocation=self._build_allocation(row),
-            change=_classify_change(old_version, new_version, term),
-            before=old_version.names(term),
-            after=new_version.names(term),
-            changed=self._history.ts_us(seq),
-            changed_seq=seq,
-            changed_by=actor,
-            change_reason=reason,
+            allocation=self._build_allocation(booking),
+            change=_classify_change(old_version, new_version),
+            before=old_version.names(),
+            after=new_version.names(),
+            changed=step.ts_us,
+            changed_seq=step.seq,
+            changed_by=step.actor,
+            change_reason=step.reason,
             since_seq=steps[0][1].seq - 1,
         )
 
 
-def _classify_change(old_version: _AllocationVersion, new_version: _AllocationVersion, term: TermRoomHistory) -> str:
+def _in_order_of_confirmation(bookings: Iterable[Booking]) -> list[Booking]:
+    """Return those bookings that were ever confirmed."""
+    return sorted((booking for booking in bookings if booking.confirmed_seq), key=attrgetter("answered_seq"))
+
+
+def _mark_ended(allocation: Allocation, state: str, end: Step) -> None:
+    allocation.state, allocation.ended = state, end.ts_us
+    allocation.ended_by, allocation.reason, allocation.ended_by_person = end.actor, end.reason, end.person
+
+
+def _classify_change(old_version: RoomVersion, new_version: RoomVersion) -> str:
     old_positions, new_positions = set(old_version.positions), set(new_version.positions)
-    if old_version.rooms is _NO_ROOMS or (old_version.is_cancelled and new_positions):
+    if old_version.rooms is NO_ROOMS or (old_version.fit.is_cancelled and new_positions):
         return ADDED
-    if new_version.seq == term.closed_seq:
+    if new_version.step.kind == "TermClosed":
         return CLOSED
-    if new_version.is_cancelled:
+    if new_version.fit.is_cancelled:
         return RELEASED
     if new_positions == old_positions and old_version.fit != new_version.fit:
         return AMENDED
@@ -549,19 +408,3 @@ def _classify_change(old_version: _AllocationVersion, new_version: _AllocationVe
     if new_version.covers(old_version) and old_version.fit == new_version.fit:
         return ADDED
     return MOVED
-
-
-def _versions_differ(
-    old_version: _AllocationVersion, new_version: _AllocationVersion, term: TermRoomHistory, room: int | None
-) -> bool:
-    """Return whether two versions of an allocation differ in rooms, names, times or requirements.
-
-    With `room`, only that room counts.
-    """
-
-    def names(version: _AllocationVersion) -> Mapping[int, tuple[str, Times | None, Requirements | None]]:
-        ids, times = term.catalog_at(version.seq).ids, version.times()
-        positions = version.positions if room is None else version.overlapping(term, room)
-        return {position: (ids[position], times.get(position), version.fit) for position in positions}
-
-    return names(old_version) != names(new_version)

@@ -11,7 +11,7 @@ from projections.rooms.domain.catalog import Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, week_mask
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, Times
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.occupancy import Occupancy
 
@@ -68,8 +68,8 @@ class Availability:
             )
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
-            times = history.placed_times(row, position, seq)
-            self._used_rooms_by_times[times_within_term(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
+            booking = history.booking(row, seq)
+            self._used_rooms_by_times[booking.dated_times(booking.times_in(position)).times] |= rooms
         for position, times in term_history.closures_at(seq).items():
             self._closed_rooms_by_times[times_within_term(self.calendar, times)] |= 1 << position
         return self

@@ -55,4 +55,4 @@ def requests_losing_rooms(
     names, kinds = find_renamed_rooms(term.catalog, listed, said), {room.id: room.kind for room in listed.single_rooms}
     is_retained = [kinds.get(names.get(room.id, room.id)) == room.kind for room in term.catalog.rooms]
     holders = past.room_occupants(term, past.seq if seq is None else seq)
-    return sorted({past.decided[holder.row] for holder in holders if not is_retained[holder.position]})
+    return sorted({past.booking(holder.row).number for holder in holders if not is_retained[holder.position]})

@@ -12,10 +12,11 @@ from projections.rooms.domain.catalog import Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.placements import Placements, unplaced_times
-from projections.rooms.domain.requirements import ANY, Requirements, display_name
+from projections.rooms.domain.placements import unplaced_times
+from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
@@ -88,14 +89,6 @@ class RoomDay(NamedTuple):
         return sorted(times + [(closure.start, closure.end) for closure in self.closures])
 
 
-class _Slot(NamedTuple):
-    """A room's catalog position, and the times of a meeting in it."""
-
-    position: int
-    start: int
-    end: int
-
-
 class DatedSchedule:
     """The schedule of a term's rooms, including their use by other terms. Create a new one after more events.
 
@@ -132,10 +125,9 @@ class DatedSchedule:
         """Return the meetings of the requests with these numbers, one for each room."""
         terms = {term.name: term for term in self._terms_on(day)}
         meetings: list[ScheduledMeeting] = []
-        for request in requests:
-            row = self._history.row_count_until(request) - 1
-            if term := terms.get(self._history.term_of(row)):
-                meetings += term.meetings_of(row, day)
+        for booking in map(self._history.booking_by_number, requests):
+            if term := terms.get(booking.term.name):
+                meetings += term.meetings_of(booking.at(term.seq), day)
         return sorted(meetings, key=_time_sort_key)
 
     def meetings_without_room(self, day: date) -> list[ScheduledMeeting]:
@@ -157,8 +149,8 @@ class _TermSchedule:
 
     def __init__(self, history: RequestHistory, name: str) -> None:
         self.name, self._history, self._term = name, history, history.terms[name]
-        self._seq = self._term.last_seq or history.seq
-        self.catalog, self._calendar = self._term.catalog_at(self._seq), self._term.calendar_at(self._seq)
+        self.seq = self._term.last_seq or history.seq
+        self.catalog, self._calendar = self._term.catalog_at(self.seq), self._term.calendar_at(self.seq)
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
 
     @cached_property
@@ -176,103 +168,85 @@ class _TermSchedule:
                     yield ScheduledClosure(start, end, closure)
 
     def meetings_in(self, mask: int, day: date) -> Iterator[ScheduledMeeting]:
-        term, catalog = self._term, self.catalog
-        joined = [position for position in self._joined_room_positions if catalog.bits[position] & mask]
+        joined = [position for position in self._joined_room_positions if self.catalog.bits[position] & mask]
         positions = [*positions_in(mask), *joined]
-        rooms = {catalog.ids[position] for position in positions}
-        rows: set[int] = set()
-        for position in positions:
-            rows.update(mark // 2 for mark in term.given.get(position, ()))
-            rows.update(mark // 2 for _, mark in term.reassignment_marks(position))
-        history = self._history
-        for row in rows:
-            if row in history.versions or self._has_ended(row):
-                meetings = self.meetings_of(row, day)
+        rooms = {self.catalog.ids[position] for position in positions}
+        for booking in self._history.bookings_in_rooms(self._term, positions, self.seq):
+            if booking.ended_seq or booking.revision_seqs:
+                meetings = self.meetings_of(booking, day)
                 yield from (meeting for meeting in meetings if meeting.room and meeting.room.id in rooms)
-            elif times := self._requested_times(history.hours(row), day):
+            elif times := self._requested_times(booking.hours, day):
                 # The common case, and much faster: the request still has the rooms that it was given.
-                for position in chain(*history.proposed_rooms(row)):
+                for position in chain(*booking.proposed_rooms):
                     if position in positions:
-                        room = catalog.rooms[position]
-                        yield from (self._build_meeting(row, Occurrence(day, start, end), room) for start, end in times)
+                        yield from (self._build_meeting(booking, day, position, *meeting) for meeting in times)
 
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
-        for row in self._history.versions:
-            if self._history.term_of(row) == self.name and not self._has_ended(row):
-                yield from self._unplaced_meetings_of(row, day)
+        for booking in self._history.revised_bookings(self.name, self.seq):
+            if not booking.ended_seq:
+                yield from self._unplaced_meetings_of(booking, day)
 
-    def meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
-        history, has_ended = self._history, self._has_ended(row)
-        placements = (history.past_placements if has_ended else history.placements)(row, self._seq)
-        for position, start, end in self._room_slots_on(placements, history.hours(row), day):
-            yield self._build_meeting(row, Occurrence(day, start, end), self.catalog.rooms[position])
-        if row in history.versions and not has_ended:
-            yield from self._unplaced_meetings_of(row, day)
-            yield from self._former_meetings(row, day)
+    def meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
+        yield from (self._build_meeting(booking, day, *slot) for slot in booking.meetings_on(day))
+        if booking.revision_seqs and not booking.ended_seq:
+            yield from self._unplaced_meetings_of(booking, day)
+            yield from self._former_meetings(booking, day)
 
-    def _has_ended(self, row: int) -> bool:
-        return bool(self._history.ending_seq_at(row, self._seq))
-
-    def _room_slots_on(self, placements: Placements, hours: Hours, day: date) -> list[_Slot]:
-        return [
-            _Slot(position, start, end)
-            for position, times, _ in placements
-            for start, end in times_on(times, hours, self._calendar, day)
-        ]
-
-    def _build_meeting(self, row: int, when: Occurrence, room: Room | None) -> ScheduledMeeting:
-        history = self._history
+    def _build_meeting(self, booking: Booking, day: date, room: int | None, start: int, end: int) -> ScheduledMeeting:
         return ScheduledMeeting(
-            *when,
-            room=room,
-            request=history.decided[row],
-            program=history.program_of(row),
-            faculty=history.faculties[history.requester_of(row).faculty_id],
-            requirements=history.parameters_of(row).fit or ANY,
-            is_held=not 0 < history.answered[row] <= self._seq,
+            day,
+            start,
+            end,
+            room=None if room is None else self.catalog.rooms[room],
+            request=booking.number,
+            program=booking.program,
+            faculty=booking.faculty,
+            requirements=booking.requirements,
+            is_held=not booking.answered_seq,
         )
 
-    def _unplaced_meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
-        hours = self._history.hours(row)
-        times = unplaced_times(self._history.placements(row, self._seq), hours)
-        for start, end in times_on(times, hours, self._calendar, day):
-            yield self._build_meeting(row, Occurrence(day, start, end), None)
+    def _unplaced_meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
+        times = unplaced_times(booking.placements, booking.hours)
+        for start, end in times_on(times, booking.hours, self._calendar, day):
+            yield self._build_meeting(booking, day, None, start, end)
 
-    def _former_meetings(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
+    def _former_meetings(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
         """Yield the meetings that a request had on a date before it was corrected, each with what became of it."""
         if self._calendar is None:
             return
-        versions = self._history.versions[row]
-        requirements = [self._history.wishes.values[version.wish].fit or ANY for version in versions]
-        hours = [version.times for version in requirements]
-        seen = set(self._room_slots_on(versions[-1].placements, hours[-1], day))
+        versions = [booking.at(seq) for seq in (booking.number, *booking.revision_seqs)]
+        hours = [version.hours for version in versions]
+        seen = set(booking.meetings_on(day))
         for index in reversed(range(len(versions) - 1)):
-            slots = self._room_slots_on(versions[index].placements, hours[index], day)
+            # Not `meetings_on`: the term's dates may have changed since that version.
+            slots = [
+                (position, start, end)
+                for position, times, _ in versions[index].placements
+                for start, end in times_on(times, hours[index], self._calendar, day)
+            ]
             for slot in slots:
                 if slot not in seen and (
-                    _is_single_date(requirements[index]) or self._needs_change_notice(row, slot, day)
+                    _is_single_date(versions[index].requirements) or self._needs_change_notice(booking, slot, day)
                 ):
-                    when = Occurrence(day, slot.start, slot.end)
-                    former_rooms = {other.position for other in slots if other.start == slot.start}
-                    change = self._trace_meeting_change(row, when, hours[index:], former_rooms)
-                    yield self._build_meeting(row, when, self.catalog.rooms[slot.position])._replace(change=change)
+                    when = Occurrence(day, *slot[1:])
+                    former_rooms = {position for position, start, _ in slots if start == when.start}
+                    change = self._trace_meeting_change(booking, when, hours[index:], former_rooms)
+                    yield self._build_meeting(booking, day, *slot)._replace(change=change)
             seen.update(slots)
 
-    def _needs_change_notice(self, row: int, slot: _Slot, day: date) -> bool:
+    def _needs_change_notice(self, booking: Booking, slot: tuple[int, int, int], day: date) -> bool:
         """Return whether people may still look for a weekly meeting at its former room and time.
 
         That is not so long after a permanent change, or if the section never met there.
         """
         assert self._calendar is not None
-        history = self._history
-        placements, hours = history.placements(row, self._seq), history.hours(row)
-        is_closed = any(self.closures_of(self.catalog.bits[slot.position], day))
+        is_closed = any(self.closures_of(self.catalog.bits[slot[0]], day))
         first_week = -self._calendar.week_of(day) if is_closed else -NOTICE_WEEKS
         weeks = range(first_week, self._calendar.week_count - self._calendar.week_of(day) + 1)
-        return any(slot in self._room_slots_on(placements, hours, day + timedelta(weeks=week)) for week in weeks)
+        return any(slot in booking.meetings_on(day + timedelta(weeks=week)) for week in weeks)
 
     def _trace_meeting_change(
-        self, row: int, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]
+        self, booking: Booking, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]
     ) -> MeetingChange:
         """Follow a meeting through the successive `hours` of its request to its current time and rooms."""
         current = when
@@ -289,8 +263,8 @@ class _TermSchedule:
                 current = same_day[0]
             else:
                 return MeetingChange(RESCHEDULED if gained else CANCELLED)
-        slots = self._room_slots_on(self._history.placements(row, self._seq), hours[-1], current.day)
-        positions = [slot.position for slot in slots if slot.start < current.end and current.start < slot.end]
+        slots = booking.meetings_on(current.day)
+        positions = [position for position, start, end in slots if start < current.end and current.start < end]
         if current != when:
             return MeetingChange(RESCHEDULED, current, self.catalog.names(tuple(positions)))
         new_positions = tuple(position for position in positions if position not in former_rooms)

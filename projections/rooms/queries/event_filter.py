@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 from datetime import date
 from functools import cache, cached_property
 
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.events import Corrected, TermDated
+from projections.rooms.history.booking import DISMISSED, Booking, Step
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 
 
@@ -41,9 +41,10 @@ class EventFilter:
 
     def matches(self, seq: int) -> bool:
         history = self._history
+        if booking := history.booking_of_event(seq):
+            return self._is_candidate(booking) and self._matches_request_event(booking)
         note = history.event_summary(seq)
-        if note is None:
-            return self._matches_request_event(seq)
+        assert note is not None, "an event of no request has a summary"
         if note.type == Corrected.__name__:
             return any(self.revised_requests(seq)) or self._matches_closure(dict(note.body)["term"], seq)
         if note.type == TermDated.__name__ and self._day is not None and self._faculty_id is None:
@@ -55,85 +56,59 @@ class EventFilter:
 
     def revised_requests(self, seq: int) -> Iterator[int]:
         """Yield the numbers of the requests that correction `seq` changed in a way that matches."""
-        for row in self._rows_by_correction.get(seq, ()):
-            if self._is_candidate(row) and self._matches_revision(row, seq):
-                yield self._history.decided[row]
+        for step in self._history.steps_at(seq) if self._history.event_summary(seq) else ():
+            if self._is_candidate(step.after) and self._matches_revision(step):
+                yield step.after.number
 
     @cached_property
-    def _rows_by_correction(self) -> dict[int, list[int]]:
-        """The rows of the requests that each correction moved, amended or dismissed."""
-        rows = defaultdict[int, list[int]](list)
-        for row, versions in self._history.versions.items():
-            for version in versions[1:]:
-                rows[version.seq].append(row)
-        for row, seq in self._history.dismissed.items():
-            rows[seq].append(row)
-        return rows
-
-    @cached_property
-    def _rows_of_room(self) -> set[int]:
-        """The rows of the requests that ever had the room."""
-        rows: set[int] = set()
+    def _requests_of_room(self) -> set[int]:
+        """The numbers of the requests that ever had the room."""
+        history, numbers = self._history, set[int]()
         for name, positions in self._room_positions_by_term.items():
-            term = self._history.terms[name]
-            for position in positions:
-                rows.update(mark // 2 for mark in term.given.get(position, ()))
-                rows.update(move.mark // 2 for move in term.moved.get(position, ()))
-        return rows
+            numbers.update(booking.number for booking in history.bookings_in_rooms(history.terms[name], positions))
+        return numbers
 
-    def _is_candidate(self, row: int) -> bool:
-        history = self._history
-        if self._room is not None and row not in self._rows_of_room:
+    def _is_candidate(self, booking: Booking) -> bool:
+        if self._room is not None and booking.number not in self._requests_of_room:
             return False
-        if self._faculty_id not in (None, history.requester_of(row).faculty_id):
-            return False
-        return history.term_of(row) in self._room_positions_by_term
+        return self._faculty_id in (None, booking.faculty_id) and booking.term.name in self._room_positions_by_term
 
-    def _matches_request_event(self, seq: int) -> bool:
-        history = self._history
-        row = history.subjects[seq - 1]
-        if not self._is_candidate(row):
-            return False
+    def _matches_request_event(self, booking: Booking) -> bool:
         if self._room is None and self._day is None:
             return True
         scope = ALWAYS
-        if release := history.dated_release_at(row, seq) or history.dated_release_at(row, seq - 1):
+        if release := booking.release or booking.at(booking.seq - 1).release:
             scope = Times.during(release.at)  # earlier meetings were not cancelled
-        return any(self._matches_times(row, seq, times & scope) for times in self._times_by_room(row, seq).values())
+        return any(self._matches_times(booking, times & scope) for times in self._times_by_room(booking).values())
 
-    def _matches_revision(self, row: int, seq: int) -> bool:
-        history = self._history
-        old_times, new_times = self._times_by_room(row, seq - 1), self._times_by_room(row, seq)
-        old_requirements, new_requirements = (history.parameters_at(row, at).fit or ANY for at in (seq - 1, seq))
-        is_redescribed = self._correctable_values(old_requirements) != self._correctable_values(new_requirements)
-        affects_all_meetings = is_redescribed or row in history.dismissed
+    def _matches_revision(self, step: Step) -> bool:
+        old_times, new_times = map(self._times_by_room, step)
+        old_values, new_values = (self._correctable_values(booking.requirements) for booking in step)
+        affects_all_meetings = old_values != new_values or step.kind == DISMISSED
         for position in old_times.keys() | new_times.keys():
             before, after = old_times.get(position, NEVER), new_times.get(position, NEVER)
             changed_times = after if affects_all_meetings else after - before
-            if self._matches_times(row, seq - 1, before - after) or self._matches_times(row, seq, changed_times):
+            if self._matches_times(step.before, before - after) or self._matches_times(step.after, changed_times):
                 return True
         return False
 
     def _correctable_values(self, requirements: Requirements) -> tuple[object, ...]:
         """Return the values, other than rooms and times, that a correction can change for the selected meetings."""
         seats = requirements.seats if self._day is None else requirements.seats_on(self._day)
-        return seats, requirements.details, requirements.also
+        return seats, requirements.details, requirements.further_names, requirements.needs
 
-    def _times_by_room(self, row: int, seq: int) -> dict[int | None, Times]:
+    def _times_by_room(self, booking: Booking) -> dict[int | None, Times]:
         """Return a request's times in each matching room. Without a room filter, None has all of its times."""
-        history = self._history
-        parameters = history.parameters_at(row, seq)
-        positions = self._room_positions_by_term[parameters.term]
+        positions = self._room_positions_by_term[booking.term.name]
         times_by_room: dict[int | None, Times] = {
-            position: times for position, times, _ in history.placements(row, seq) if position in positions
+            position: times for position, times, _ in booking.placements if position in positions
         }
         if self._room is None:
-            times_by_room[None] = Times.of((parameters.fit or ANY).times)
+            times_by_room[None] = Times.of(booking.hours)
         return times_by_room
 
-    def _matches_times(self, row: int, seq: int, times: Times) -> bool:
-        parameters = self._history.parameters_at(row, seq)
-        return self._includes_day(parameters.term, times, is_weekly((parameters.fit or ANY).times))
+    def _matches_times(self, booking: Booking, times: Times) -> bool:
+        return self._includes_day(booking.term.name, times, is_weekly(booking.hours))
 
     def _matches_closure(self, term: str, seq: int) -> bool:
         return self._faculty_id is None and any(

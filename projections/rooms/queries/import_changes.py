@@ -159,8 +159,7 @@ class _ImportReader:
         origin = booking.at(0).origin
         # An origin names each earlier request by the event that confirmed it.
         seqs = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
-        steps = [history.steps_at(seq)[0] for seq in seqs if history.event_summary(seq) is None]
-        yield change._replace(replaces=tuple(step.after.number for step in steps))
+        yield change._replace(replaces=tuple(old.number for old in map(history.booking_of_event, seqs) if old))
 
 
 def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | None = None) -> ImportChange:

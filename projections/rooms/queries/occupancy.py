@@ -6,7 +6,7 @@ once per group.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Iterable
 from functools import cache
 from typing import NamedTuple
 
@@ -32,28 +32,8 @@ class Occupancy:
 
     def __init__(self, history: RequestHistory, term: TermRoomHistory, seq: int) -> None:
         self._history, self._term, self._seq = history, term, seq
-        self.waiting: set[int] = set()
-        examples: dict[Hashable, OccupiedRoom] = {}
-        masks: dict[Hashable, int] = {}
-        parameters, parameter_indexes, answered_seqs, versions_by_row = (
-            history.wishes.values,
-            history.wish,
-            history.answered,
-            history.versions,
-        )
-        for position in term.used_positions():
-            bits = term.catalog.bits[position]
-            for mark in history.occupant_marks(term, position, seq):
-                row = mark // 2
-                requirements = parameters[parameter_indexes[row]].fit
-                key = (position, row, None) if row in versions_by_row else requirements and requirements.times
-                if key in masks:
-                    masks[key] |= bits
-                else:
-                    masks[key], examples[key] = bits, history.occupant_of_mark(position, mark, seq)
-                if not 0 < answered_seqs[row] <= seq:
-                    self.waiting.add(row)
-        self.groups = [OccupantGroup(examples[key], room_mask) for key, room_mask in masks.items()]
+        groups, self.waiting = history.occupant_groups(term, seq)
+        self.groups = [OccupantGroup(*group) for group in groups]
         self.other_uses = [*past_uses(history, term, seq), *uses_in_other_terms(history, term, seq)]
 
     def occupied_during(self, hours: Hours) -> int:
@@ -75,11 +55,8 @@ class Occupancy:
 
     def conflicting_occupants(self, hours: Hours, rooms: int = -1) -> Iterable[OccupiedRoom]:
         """Yield the term's own occupants that conflict with a request for `hours` in any of the single `rooms`."""
-        history, term, seq = self._history, self._term, self._seq
         rooms &= self.occupied_during(hours)
-        positions = (position for position in term.used_positions() if term.catalog.bits[position] & rooms)
-        conflicts = history.conflict_predicate(seq, hours)
-        for position in positions:
-            for mark in history.occupant_marks(term, position, seq):
-                if conflicts(position, mark):
-                    yield history.occupant_of_mark(position, mark, seq)
+        find_conflicts = self._history.conflict_finder(self._term, self._seq, hours)
+        for position in self._term.used_positions():
+            if self._term.catalog.bits[position] & rooms:
+                yield from reversed(list(find_conflicts(position)))

@@ -56,7 +56,7 @@ def overview_of(history: RequestHistory, term: str, today: date, minute: int = 0
     availability = Availability.of(history, term)
     return empty_overview(term, availability, today)._replace(
         pending=pending_decisions(history, term, availability, today, minute),
-        has_requests=history.wishes.has_term(term),
+        has_requests=any(history.bookings(term)),
         is_closed=history.terms[term].closed_seq is not None,
     )
 

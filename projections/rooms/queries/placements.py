@@ -17,7 +17,8 @@ from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 
 if TYPE_CHECKING:
@@ -144,14 +145,13 @@ class PlacementQuery:
     @cached_property
     def sections(self) -> Sequence[PlacedSection]:
         """All confirmed, unreleased requests in request order, including those that have lost all their rooms."""
-        return self._confirmed_sections(mark for marks in self._term.given.values() for mark in marks)
+        return _confirmed_sections(self._history.bookings_in_rooms(self._term, at=self._seq))
 
     @cached_property
     def released_sections(self) -> Sequence[PlacedSection]:
         """The released requests that keep the rooms of their past meetings, with only those meetings placed."""
-        history = self._history
-        rows = (row for row in sorted(history.dated_releases) if history.term_of(row) == self._term.name)
-        return [self._build_section(row) for row in rows if history.past_placements(row, self._seq)]
+        bookings = self._history.past_bookings(self._term.name, self._seq)
+        return sorted(map(_build_section, bookings), key=lambda section: section.request)
 
     def section(self, request: int, /) -> PlacedSection | None:
         """Return the section with this request number, or None if it is not confirmed in this term."""
@@ -164,7 +164,7 @@ class PlacementQuery:
     def shortages(self) -> Iterator[RoomShortage]:
         """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
         for section in self._corrected_sections:
-            grant = sum(map(len, self._history.proposed_rooms(self._history.row_count_until(section.request) - 1)))
+            grant = sum(map(len, self._history.booking_by_number(section.request).proposed_rooms))
             levels, hours = (
                 times_by_overlap_count(placement.when.stored for placement in section.placements),
                 section.fit.times,
@@ -177,19 +177,9 @@ class PlacementQuery:
 
     def over_capacity_sections(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
-        parameters, parameter_indexes, rows = self._history.wishes.values, self._history.wish, set[int]()
-        for room, marks in (
-            (room, self._term.given.get(position, ())) for position, room in enumerate(self._catalog.rooms)
-        ):
-            rows.update(
-                mark // 2
-                for mark in marks
-                if 0 < room.seats < (parameters[parameter_indexes[mark // 2]].fit or ANY).seats
-            )
-        candidates = [
-            *self._corrected_sections,
-            *self._confirmed_sections(2 * row for row in rows - self._history.versions.keys()),
-        ]
+        bookings = self._history.oversized_bookings(self._term, self._seq)
+        unrevised = _confirmed_sections(booking for booking in bookings if not booking.revision_seqs)
+        candidates = [*self._corrected_sections, *unrevised]
         return sorted((section for section in candidates if section.over_capacity), key=lambda section: section.request)
 
     def closures(self, today: date | None = None) -> list[RoomClosure]:
@@ -255,10 +245,7 @@ class PlacementQuery:
         catalog, term = self._catalog, self._term
         room_mask = catalog.bits[catalog.ids.index(room)]
         rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & room_mask}
-        proposal_marks = [mark for position in rooms.values() for mark in term.given.get(position, ())]
-        sections = self._confirmed_sections(
-            [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.reassignment_marks(position))]
-        )
+        sections = _confirmed_sections(self._history.bookings_in_rooms(term, rooms.values(), self._seq))
         sections += [
             section
             for section in self.released_sections
@@ -293,44 +280,38 @@ class PlacementQuery:
 
     @cached_property
     def _corrected_sections(self) -> Sequence[PlacedSection]:
-        history = self._history
-        return self._confirmed_sections(2 * row for row in history.versions if history.term_of(row) == self._term.name)
+        return _confirmed_sections(self._history.revised_bookings(self._term.name, self._seq))
 
-    def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:
-        history, seq = self._history, self._seq
-        answered_rows = (row for row in sorted({mark // 2 for mark in marks}) if 0 < history.answered[row] <= seq)
-        return [self._build_section(row) for row in answered_rows if not history.ending_seq_at(row, seq)]
 
-    def _build_section(self, row: int) -> PlacedSection:
-        history, seq, rooms = self._history, self._seq, self._catalog.rooms
-        requirements, placements = history.parameters_at(row, seq).fit or ANY, history.placements(row, seq)
-        hours = requirements.times
-        revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
-        unplaced_dates = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
-        past_placements, release = history.past_placements(row, seq), history.dated_release_at(row, seq)
-        if past_placements and release is not None:
-            placements, released_times = past_placements, Times.during(release.at)
-            unplaced_dates = unplaced_dates and unplaced_dates._replace(stored=unplaced_dates.stored - released_times)
-        room_placements = [
-            RoomPlacement(rooms[room].id, DatedTimes(times, hours, self.calendar)) for room, times, _ in placements
-        ]
-        too_small = [
-            rooms[room]
-            for (room, times, _), (_, dated_times) in zip(placements, room_placements, strict=True)
-            if 0 < rooms[room].seats < seats_during(requirements, times, self.calendar) and dated_times.times
-        ]
-        return PlacedSection(
-            request=history.decided[row],
-            transaction_id=history.transaction_id(row),
-            faculty_id=history.requester_of(row).faculty_id,
-            program=history.program_of(row),
-            fit=requirements,
-            placements=room_placements,
-            unplaced=unplaced_dates if unplaced_dates and unplaced_dates.times else None,
-            over_capacity=too_small,
-            revisions=revisions,
-            released_seq=history.ending_seq_at(row, seq) if past_placements else 0,
-        )
+def _confirmed_sections(bookings: Iterable[Booking]) -> list[PlacedSection]:
+    return [_build_section(booking) for booking in bookings if booking.state == CONFIRMED]
+
+
+def _build_section(booking: Booking) -> PlacedSection:
+    requirements, placements, revisions = booking.requirements, booking.placements, booking.revision_seqs
+    hours, calendar, rooms = booking.hours, booking.calendar, booking.term.catalog_at(booking.seq).rooms
+    unplaced = unplaced_times(placements, hours) if revisions else NEVER
+    if booking.ended_seq:
+        placements, unplaced = booking.past_placements, unplaced - booking.to_state().released
+    room_placements, too_small = [], []
+    for position, times, _ in placements:
+        room, dated_times = rooms[position], DatedTimes(times, hours, calendar)
+        room_placements.append(RoomPlacement(room.id, dated_times))
+        if 0 < room.seats < seats_during(requirements, times, calendar) and dated_times.times:
+            too_small.append(room)
+    unplaced_dates = DatedTimes(unplaced, hours, calendar)
+    return PlacedSection(
+        request=booking.number,
+        transaction_id=booking.transaction_id,
+        faculty_id=booking.faculty_id,
+        program=booking.program,
+        fit=requirements,
+        placements=room_placements,
+        unplaced=unplaced_dates if unplaced and unplaced_dates.times else None,
+        over_capacity=too_small,
+        revisions=revisions,
+        released_seq=booking.ended_seq,
+    )
 
 
 def occupants_of(sections: Iterable[PlacedSection], rooms: Container[str], scope: DateScope) -> Iterator[Occupant]:

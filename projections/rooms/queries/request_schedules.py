@@ -13,6 +13,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.history.booking import Booking, Step
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 from projections.rooms.queries.room_uses import occupants
@@ -77,18 +78,14 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
     With `today`, a request that still has meetings is described from that day on (see `queries.upcoming`).
     """
-    row, seq = _row_of_request(history, request), history.seq if seq is None else seq
-    parameters = history.parameters_at(row, seq)
-    term, requirements = history.terms[parameters.term], parameters.fit or ANY
-    hours = requirements.times
-    calendar, placements = term.calendar_at(seq), history.placements(row, seq)
-    room_placements = [
-        RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements
-    ]
-    unplaced_dates = DatedTimes(
-        unplaced_times(placements, hours) if row in history.versions else NEVER, hours, calendar
-    )
-    dated_times = DatedTimes(Times.of(hours), hours, calendar)
+    return _build_schedule(history.booking_by_number(request, seq), today)
+
+
+def _build_schedule(booking: Booking, today: date | None = None) -> Schedule:
+    requirements, hours, placements = booking.requirements, booking.hours, booking.placements
+    ids, dated_times = booking.term.catalog.ids, booking.dated_times(Times.of(hours))
+    room_placements = [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in placements]
+    unplaced_dates = booking.dated_times(unplaced_times(placements, hours) if booking.revision_seqs else NEVER)
     if today is None or (upcoming := upcoming_times(dated_times, requirements, today)) is None:
         return Schedule(dated_times, room_placements, unplaced_dates if unplaced_dates.times else None)
     return Schedule(
@@ -100,27 +97,22 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
 def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacement]:
     """Return the rooms that a released request keeps for the meetings before its release."""
-    row = _row_of_request(history, request)
-    term, hours = history.terms[history.term_of(row)], history.hours(row)
-    return [
-        RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, term.calendar_at(history.seq)))
-        for room, times, _ in history.past_placements(row, history.seq)
-    ]
+    booking = history.booking_by_number(request)
+    ids = booking.term.catalog.ids
+    return [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in booking.past_placements]
 
 
 def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
     """Return the corrections that moved or amended a request, oldest first."""
-    row = _row_of_request(history, request)
-    return [_build_revision(history, row, version.seq) for version in history.versions.get(row, ())[1:]]
+    booking = history.booking_by_number(request)
+    return [_build_revision(booking.step_at(seq)) for seq in booking.revision_seqs]
 
 
 def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
     """Return the effect of event `seq` on each request that it moved or amended, in the order of its moves."""
-    moved_rows = [move.row for move in history.moves if move.seq == seq]
-    revised_rows = [
-        row for row, versions in history.versions.items() if any(version.seq == seq for version in versions[1:])
-    ]
-    return [_build_revision(history, row, seq) for row in dict.fromkeys((*moved_rows, *revised_rows))]
+    steps = {step.after.row: step for step in history.steps_at(seq) if step.kind == "Corrected"}
+    rows = dict.fromkeys((*(move.row for move in history.moves_at(seq)), *steps))
+    return [_build_revision(steps[row]) for row in rows]
 
 
 def bookings_of(
@@ -141,7 +133,7 @@ def bookings_of(
     for holder, dated_times in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
         room = term_history.catalog.rooms[holder.position]
         for single_room in room.parts or (room.id,):
-            bookings[single_room].append(BookedTimes(history.decided[holder.row], dated_times))
+            bookings[single_room].append(BookedTimes(history.booking(holder.row).number, dated_times))
     return {
         room: sorted(room_bookings, key=weekly_order)
         for room, room_bookings in bookings.items()
@@ -181,24 +173,15 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
                 )
 
 
-def _row_of_request(history: RequestHistory, request: int) -> int:
-    row = history.row_of(request)
-    if row is None:
-        raise KeyError(request)
-    return row
-
-
-def _build_revision(history: RequestHistory, row: int, seq: int) -> Revision:
-    note, request = history.event_summary(seq), history.decided[row]
-    assert note is not None, "a correction is stored as a note"
-    ids = history.terms[history.term_of(row)].catalog.ids
-    previous_schedule, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
+def _build_revision(step: Step) -> Revision:
+    ids = step.after.term.catalog.ids
+    previous_schedule, result = map(_build_schedule, step)
     old_times, new_times = (
         {room: dated_times.stored for room, dated_times in schedule.placements}
         for schedule in (previous_schedule, result)
     )
     moves = []
-    for move in (move for move in history.moves if move[:2] == (seq, row)):
+    for move in step.moves:
         room, destination = "" if move.room is None else ids[move.room], None if move.to is None else ids[move.to]
         vacated_times = old_times.get(room, NEVER) - new_times.get(room, NEVER)
         gained_times = new_times.get(destination or "", NEVER) - old_times.get(destination or "", NEVER)
@@ -216,16 +199,5 @@ def _build_revision(history: RequestHistory, row: int, seq: int) -> Revision:
                 result.when._replace(stored=times or gained_times or vacated_times or result.when.stored),
             )
         )
-    old_requirements, new_requirements = (
-        history.parameters_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq)
-    )
-    return Revision(
-        request=request,
-        seq=seq,
-        ts_us=history.ts_us(seq),
-        reason=dict(note.body)["reason"],
-        moves=moves,
-        before=old_requirements,
-        after=new_requirements,
-        result=result,
-    )
+    before, after = step.before.requirements, step.after.requirements
+    return Revision(step.after.number, step.seq, step.ts_us, step.reason or "", moves, before, after, result)

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
-from functools import cache
-from itertools import islice
+from itertools import chain, islice
 from typing import NamedTuple
 
 from es.name_validation import fold_for_search
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
-from projections.rooms.history.store import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import (
+    CLOSED,
+    DENIED,
+    EXPIRED,
+    REJECTED,
+    RELEASED,
+    RequestHistory,
+)
 from projections.rooms.queries.request_schedules import schedule_of
 
 
@@ -122,10 +129,12 @@ class RequestLifecycle(NamedTuple):
         return self.fit.times if self.fit else ()
 
 
-def contains_text(search_text: str, programs: Iterable[str], requirements: Requirements) -> bool:
+def contains_text(
+    search_text: str, programs: Iterable[str], requirements: Requirements, in_details: bool = True
+) -> bool:
     """Return whether folded text occurs in a section's names or details. `programs` are its program's spellings."""
     names = (section_name(program, requirements.group) for program in programs)
-    texts = *names, requirements.name, *requirements.also, *dict(requirements.details).values()
+    texts = *names, *requirements.further_names, *(text for _, text in requirements.details if in_details)
     return any(search_text in fold_for_search(text) for text in texts)
 
 
@@ -137,21 +146,17 @@ class RequestQuery:
 
     def lifecycle_of(self, number: int, today: date | None = None) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
-        row = self._history.row_of(number)
-        return None if row is None else self._build_lifecycle(row, today)
+        booking = self._history.find_booking(number)
+        return None if booking is None else self._build_lifecycle(booking, today)
 
     def find_by_id(self, transaction_id: str, today: date | None = None) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
-        return [self._build_lifecycle(row, today) for row in self._history.rows_with_id(transaction_id)]
+        return [self._build_lifecycle(booking, today) for booking in self._history.bookings_with_id(transaction_id)]
 
     def numbers_by_id(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
         """Return the number of the first request with each of these ids, by faculty id and transaction id."""
-        history = self._history
-        return {
-            (history.requester_of(row).faculty_id, transaction_id): history.decided[row]
-            for transaction_id, rows in history.rows_by_id(transaction_ids).items()
-            for row in reversed(rows)
-        }
+        rows = chain.from_iterable(self._history.rows_by_id(transaction_ids).values())
+        return {booking.key: booking.number for booking in map(self._history.booking, sorted(rows, reverse=True))}
 
     def search(
         self,
@@ -167,124 +172,65 @@ class RequestQuery:
     ) -> Sequence[RequestLifecycle]:
         """Return up to `limit` matching requests, newest first.
 
-        program   a substring of the program's name, its name and section, or a further name, ignoring case and accents
+        program   a substring of the registered, displayed or a cross-listed name, ignoring case and accents
         text      the same, or a substring of any detail
         before    only requests with a smaller number
         """
-        history = self._history
-        rows = history.row_count_until(history.seq if before is None else before - 1)
-        matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
-        if text:
-            matching_rows = filter(self._build_text_filter(fold_for_search(text)), matching_rows)
-        return [self._build_lifecycle(row, today) for row in islice(matching_rows, limit)]
+        wanted_name, wanted_text = fold_for_search(program or ""), fold_for_search(text or "")
 
-    def _build_text_filter(self, search_text: str) -> Callable[[int], bool]:
-        """Return a test of whether a row's names or details contain a text."""
-        history = self._history
+        def matches(booking: Booking) -> bool:
+            if faculty_ids is not None and booking.faculty_id not in faculty_ids:
+                return False
+            programs = {booking.sent_program, booking.program}
+            if wanted_name and not contains_text(wanted_name, programs, booking.requirements, in_details=False):
+                return False
+            return not wanted_text or contains_text(wanted_text, programs, booking.requirements)
 
-        @cache
-        def contains(requester: int, parameters: int) -> bool:
-            faculty_id, program_id, asked_as = history.askers.values[requester]
-            programs = asked_as, history.programs[faculty_id, program_id]
-            return contains_text(search_text, programs, history.wishes.values[parameters].fit or ANY)
+        bookings = islice(self._history.search(matches, term, results, before), limit)
+        return [self._build_lifecycle(booking, today) for booking in bookings]
 
-        return lambda row: contains(history.asker[row], history.wish[row])
-
-    def _matching_rows(
-        self,
-        rows: int,
-        faculty_ids: Collection[int] | None,
-        program: str | None,
-        term: str | None,
-        results: Collection[str] | None,
-    ) -> Iterator[int]:
-        history, search_text = self._history, fold_for_search(program or "")
-        codes = {code for code, result in enumerate(RESULTS) if results is None or result in results}
-
-        @cache
-        def names_of(requester: int) -> tuple[str, str]:
-            faculty_id, program_id, asked_as = history.askers.values[requester]
-            return fold_for_search(asked_as), fold_for_search(history.programs[faculty_id, program_id])
-
-        @cache
-        def is_named(requester: int, group: str, also: tuple[str, ...]) -> bool:
-            suffix = f" {fold_for_search(group)}" if group else ""
-            names = (*(name + suffix for name in names_of(requester)), *map(fold_for_search, also))
-            return any(search_text in name for name in names)
-
-        is_wanted = history.result[:rows].translate(bytes(code in codes for code in range(256)))
-        if results is not None:
-            for row in history.versions:
-                if row < rows:
-                    is_wanted[row] = history.result_of(row) in results
-        row = rows
-        while (row := is_wanted.rfind(1, 0, row)) >= 0:
-            requester = history.asker[row]
-            is_wanted_faculty = faculty_ids is None or history.askers.values[requester].faculty_id in faculty_ids
-            if not is_wanted_faculty or term not in (None, history.term_of(row)):
-                continue
-            requirements = history.parameters_of(row).fit or ANY
-            if not search_text or is_named(requester, requirements.group, requirements.also):
-                yield row
-
-    def _build_lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
-        history = self._history
-        requester, parameters, selection, program = (
-            history.requester_of(row),
-            history.parameters_of(row),
-            history.proposed_rooms(row),
-            history.program_of(row),
-        )
-        names = history.terms[parameters.term].catalog.names
-        result = RESULTS[history.result[row]]
-        end_event = self._end_event(row) if result in (RELEASED, CLOSED) else None
-        answered_seq = history.answered[row]
-        is_answered = result != DENIED and answered_seq and not (end_event and end_event.seq == answered_seq)
+    def _build_lifecycle(self, booking: Booking, today: date | None) -> RequestLifecycle:
+        parameters, names, state = booking.parameters, booking.term.catalog.names, booking.state
+        classrooms, labs, mobile_labs = map(names, booking.proposed_rooms)
+        end_event = now = None
+        if state in (RELEASED, CLOSED):
+            end = booking.step_at(booking.ended_seq)
+            end_event = EndEvent(end.seq, end.ts_us, end.actor, end.reason)
+        if booking.revision_seqs:
+            now = tuple(room for room, _ in schedule_of(self._history, booking.number, today=today).placements)
+        is_answered = booking.confirmed_seq or state in (REJECTED, EXPIRED)
         return RequestLifecycle(
-            number=history.decided[row],
-            transaction_id=history.transaction_id(row),
-            result=history.result_of(row),
-            faculty_id=requester.faculty_id,
-            faculty=history.faculties[requester.faculty_id],
-            program_id=requester.program_id,
-            program=program,
-            asked_as=None if requester.program == program else requester.program,
+            number=booking.number,
+            transaction_id=booking.transaction_id,
+            result=booking.reported_state,
+            faculty_id=booking.faculty_id,
+            faculty=booking.faculty,
+            program_id=booking.program_id,
+            program=booking.program,
+            asked_as=None if booking.sent_program == booking.program else booking.sent_program,
             term=parameters.term,
             asked_classrooms=parameters.classrooms,
             asked_labs=parameters.labs,
             partial=parameters.partial,
-            classrooms=names(selection.classrooms),
-            labs=names(selection.labs),
-            mobile=names(selection.mobile),
-            decided=self._event_time(history.decided[row]),
-            deadline_us=None if result == DENIED else history.deadline_us(row),
-            answered=self._event_time(answered_seq) if is_answered else None,
+            classrooms=classrooms,
+            labs=labs,
+            mobile=mobile_labs,
+            decided=self._event_time(booking.number),
+            deadline_us=None if state == DENIED else booking.deadline_us,
+            answered=self._event_time(booking.answered_seq) if is_answered else None,
             ended=end_event,
             fit=parameters.fit,
-            now=self._corrected_rooms(row, today) if row in history.corrected else None,
-            corrections=list(self._corrections(row)) if row in history.corrected else (),
+            now=now,
+            corrections=list(_corrections(booking)) if booking.revision_seqs else (),
         )
-
-    def _corrected_rooms(self, row: int, today: date | None) -> tuple[str, ...]:
-        return tuple(room for room, _ in schedule_of(self._history, self._history.decided[row], today=today).placements)
-
-    def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
-        history = self._history
-        ids = history.terms[history.term_of(row)].catalog.ids
-        for seq, _, room, destination in (move for move in history.moves if move.row == row):
-            note = history.event_summary(seq)
-            assert note is not None, "a correction is stored as a note"
-            room_id, to_id = "" if room is None else ids[room], None if destination is None else ids[destination]
-            yield CorrectionEvent(*self._event_time(seq), note.actor, dict(note.body)["reason"], room_id, to_id)
 
     def _event_time(self, seq: int) -> EventTime:
         return EventTime(seq, self._history.ts_us(seq))
 
-    def _end_event(self, row: int) -> EndEvent:
-        history = self._history
-        end_time = self._event_time(history.ended[row])
-        if RESULTS[history.result[row]] == RELEASED:
-            return EndEvent(*end_time, *history.release_record(row))
-        closing_event = history.event_summary(end_time.seq)
-        assert closing_event is not None, "an allocation ends with a release or with its term"
-        return EndEvent(*end_time, closing_event.actor, None)
+
+def _corrections(booking: Booking) -> Iterator[CorrectionEvent]:
+    ids = booking.term.catalog.ids
+    for step in map(booking.step_at, booking.revision_seqs):
+        for _, _, room, destination in step.moves:
+            room_id, to_id = "" if room is None else ids[room], None if destination is None else ids[destination]
+            yield CorrectionEvent(step.seq, step.ts_us, step.actor, step.reason or "", room_id, to_id)

@@ -7,7 +7,8 @@ from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.shared_rooms import translate_room_mask
-from projections.rooms.history.store import NOTE, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import overlapping_terms
 
 _WITHOUT_EFFECT: Final = ("ProgramRegistered", "AlertRaised")
@@ -40,28 +41,27 @@ class RoomChanges:
     def _read_new_events(self) -> None:
         history, previous_seq = self._history, self._last_read_seq
         self._last_read_seq = history.seq
-        rows = self._last_events_after(previous_seq)
-        if rows is None:
+        bookings = self._bookings_changed_after(previous_seq)
+        if bookings is None:
             self._complete_after_seq = history.seq
             self._last_change_seq_by_room.clear()
             return
-        for row, seq in rows.items():
-            term = history.terms[history.term_of(row)]
-            room_mask = term.catalog.mask(placement.room for placement in history.placements(row, seq))
+        for booking in bookings:
+            term = booking.term
+            room_mask = term.catalog.mask(placement.room for placement in booking.placements)
             for affected in (term, *overlapping_terms(history, term, history.seq)):
                 changed_seq, ids = self._last_change_seq_by_room.setdefault(affected.name, {}), affected.catalog.ids
                 for position in positions_in(translate_room_mask(room_mask, term.catalog, affected.catalog)):
-                    changed_seq[ids[position]] = max(seq, changed_seq.get(ids[position], 0))
+                    changed_seq[ids[position]] = max(booking.seq, changed_seq.get(ids[position], 0))
 
-    def _last_events_after(self, seq: int) -> dict[int, int] | None:
-        """Return the last event of each request that changed after `seq`, by row; None if any room may be affected."""
-        history, rows = self._history, {}
+    def _bookings_changed_after(self, seq: int) -> Iterable[Booking] | None:
+        """Return each booking that changed after `seq`, as of its last event; None if any room may be affected."""
+        history, bookings = self._history, {}
         if history.seq - seq > _UNREAD_MAX:
             return None
-        for index in range(seq, history.seq):
-            subject = history.subjects[index]
-            if history.kinds[index] != NOTE:
-                rows[subject] = index + 1
-            elif history.notes.values[subject].type not in _WITHOUT_EFFECT:
+        for event_seq in range(seq + 1, history.seq + 1):
+            if booking := history.booking_of_event(event_seq):
+                bookings[booking.number] = booking
+            elif history.event_type(event_seq) not in _WITHOUT_EFFECT:
                 return None
-        return rows
+        return bookings.values()

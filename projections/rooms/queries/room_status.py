@@ -15,7 +15,7 @@ from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.records import OccupiedRoom, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_changes import RoomChanges
 from projections.rooms.queries.room_uses import occupant_times, occupants, past_uses, uses_in_other_terms
@@ -188,7 +188,7 @@ class RoomStatusQuery:
             for position in positions_in(rooms & catalog.every) if times.overlaps(searched_times) else ():
                 room = catalog.rooms[position]
                 if hours and holder is not None:
-                    yield RoomState(room, HELD if holder.waits else TAKEN, history.decided[holder.row], holder.mobile)
+                    yield self._occupied_state(room, holder)
                 else:
                     yield RoomState(room, CLOSED if hours else SHARED)
 
@@ -197,7 +197,7 @@ class RoomStatusQuery:
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those in `room_ids`."""
         history, catalog = self._history, term.catalog_at(seq)
-        shared_states, conflicts = _all_rooms_in_state(catalog, SHARED), history.conflict_predicate(seq, hours)
+        shared_states, find_conflicts = _all_rooms_in_state(catalog, SHARED), history.conflict_finder(term, seq, hours)
         calendar = term.calendar_at(seq)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
@@ -205,24 +205,20 @@ class RoomStatusQuery:
             if room_ids is not None and room_ids.isdisjoint(rooms):
                 continue
             # The newest conflicting occupant determines the state.
-            for mark in reversed(history.occupant_marks(term, position, seq)):
+            for holder in find_conflicts(position):
                 if hours:
-                    if conflicts(position, mark):
-                        is_shared = False
-                        break
-                elif dated_times := occupant_times(
-                    history, history.occupant_of_mark(position, mark, seq), seq, calendar, today
-                ):
+                    is_shared = False
+                    break
+                if dated_times := occupant_times(history, holder, seq, calendar, today):
                     is_shared = bool(dated_times.hours) or dated_times.stored != ALWAYS
                     break
             else:
                 continue
-            _, row, is_pending, is_mobile = history.occupant_of_mark(position, mark, seq)
             for room in (room for room in rooms if room_ids is None or room in room_ids):
-                state = RoomState(
-                    shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], is_mobile
-                )
-                yield room, shared_states[room] if is_shared else state
+                yield room, shared_states[room] if is_shared else self._occupied_state(shared_states[room].room, holder)
+
+    def _occupied_state(self, room: Room, holder: OccupiedRoom) -> RoomState:
+        return RoomState(room, HELD if holder.waits else TAKEN, self._history.booking(holder.row).number, holder.mobile)
 
     def occupants_by_room(
         self, term: str, seq: int | None = None, rooms: Collection[str] | None = None, today: date | None = None
@@ -237,13 +233,13 @@ class RoomStatusQuery:
         seq = history.seq if seq is None else seq
         catalog = term_history.catalog_at(seq)
         for holder, dated_times in occupants(history, term_history, seq, rooms, today=today):
-            assigned_room = catalog.rooms[holder.position]
+            assigned_room, number = catalog.rooms[holder.position], history.booking(holder.row).number
             is_plain = dated_times.stored == Times.of(dated_times.hours) and not has_weeks_per_meeting(
                 dated_times.hours
             )
             for hours in [dated_times.hours] if is_plain else [period.times for period in dated_times.periods]:
                 for room in assigned_room.parts or (assigned_room.id,):
-                    occupants_by_room[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
+                    occupants_by_room[room].append(RoomOccupant(hours, number, holder.waits))
         return {room: sorted(tenants) for room, tenants in occupants_by_room.items() if rooms is None or room in rooms}
 
     def timed_requests(self, term: str) -> Collection[int]:
@@ -292,9 +288,7 @@ class RoomStatusQuery:
                 continue
             for position, bits in enumerate(term.catalog.bits):
                 if bits & term.catalog.bits[room_position]:
-                    proposals = [(history.decided[mark // 2], mark) for mark in term.given.get(position, ())]
-                    assignments |= {
-                        (seq, RoomAssignment(term.name, history.decided[mark // 2], bool(mark % 2)))
-                        for seq, mark in (*proposals, *term.reassignment_marks(position))
-                    }
+                    for seq, holder in history.room_assignments(term, position):
+                        number = history.booking(holder.row).number
+                        assignments.add((seq, RoomAssignment(term.name, number, holder.mobile)))
         return [assignment for _, assignment in sorted(assignments)]

@@ -10,7 +10,6 @@ from typing import NamedTuple
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
@@ -42,11 +41,11 @@ def occupant_times(
     history: RequestHistory, holder: OccupiedRoom, seq: int, calendar: TermCalendar | None, today: date | None = None
 ) -> DatedTimes | None:
     """Return when an occupant has its room after event `seq`: with `today`, as in `upcoming_times`."""
-    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
-    hours = requirements.times
-    times = history.placed_times(row, holder.position, seq) if row in history.versions else Times.of(hours)
+    booking = history.booking(holder.row, seq)
+    hours = booking.hours
+    times = booking.times_in(holder.position) if booking.revision_seqs else Times.of(hours)
     dated_times = DatedTimes(times, hours, calendar)
-    return dated_times if today is None else upcoming_times(dated_times, requirements, today)
+    return dated_times if today is None else upcoming_times(dated_times, booking.requirements, today)
 
 
 def occupants(
@@ -73,19 +72,17 @@ def past_occupants(
     history: RequestHistory, term: TermRoomHistory, seq: int
 ) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
     """Yield the rooms that released requests keep for the meetings before their release, with those meetings."""
-    calendar = term.calendar_at(seq)
-    for row in history.dated_releases:
-        if history.term_of(row) == term.name:
-            for position, times, as_lab in history.past_placements(row, seq):
-                is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
-                yield OccupiedRoom(position, row, False, is_mobile), DatedTimes(times, history.hours(row), calendar)
+    for booking in history.past_bookings(term.name, seq):
+        for position, times, as_lab in booking.past_placements:
+            is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
+            yield OccupiedRoom(position, booking.row, False, is_mobile), booking.dated_times(times)
 
 
 def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
     """Return the past meetings that still block their rooms. The servers free a room that a new list changes."""
     uses = []
     for holder, dated_times in past_occupants(history, term, seq):
-        released_seq = history.ending_seq_at(holder.row, seq)
+        released_seq = history.booking(holder.row, seq).ended_seq
         later_lists = (list_seq for list_seq in term.catalog_change_seqs if released_seq < list_seq <= seq)
         if all(
             term.catalog_at(later).has_unchanged_room(holder.position, term.catalog_at(later - 1))

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import LAB, positions_in
 from projections.rooms.domain.meeting_times import Hours, without_weeks
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements, display_name
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
-from projections.rooms.history.store import OccupiedRoom, RequestHistory
+from projections.rooms.history.store import CONFIRMED, HELD, OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.other_times import TeachingHours
@@ -96,16 +96,9 @@ def shortfall_of(
 
     With `today`, the remedies are for the meetings from that day on (see `remaining_requirements`).
     """
-    row = history.row_of(number)
-    if row is None:
-        raise KeyError(number)
-    parameters = history.parameters_at(row, number)
-    term = history.terms[parameters.term]
-    catalog, requirements, faculty_id = (
-        term.catalog_at(number),
-        parameters.fit or ANY,
-        history.requester_of(row).faculty_id,
-    )
+    booking = history.booking_by_number(number, at=number)
+    parameters, requirements, faculty_id = booking.parameters, booking.requirements, booking.faculty_id
+    term, catalog = booking.term, booking.term.catalog_at(number)
     suitable = (
         rooms_suitable_for(catalog, requirements)
         & catalog.rooms_open_to(faculty_id)
@@ -136,20 +129,20 @@ def shortfall_of(
     suitable_space = catalog.mask(positions_in(suitable))
     occupants = () if requirements.hours else history.room_occupants(term, number - 1)
     competing_requests = {
-        history.decided[holder.row] for holder in occupants if catalog.bits[holder.position] & suitable_space
+        history.booking(holder.row).number for holder in occupants if catalog.bits[holder.position] & suitable_space
     }
     has_remedies = reason.code == NOT_ENOUGH and term.closed_seq is None
     return Shortfall(
         blocked=groups[:ROWS_MAX],
         more_blocked=sum(len(group.rooms) for group in groups[ROWS_MAX:]),
         competitors=() if requirements.hours else [other for other in reason.others if other in competing_requests],
-        remedies=list(_Remedies(history, row, today).find_all()) if has_remedies else (),
+        remedies=list(_Remedies(history, number, today).find_all()) if has_remedies else (),
     )
 
 
 def other_times_for(history: RequestHistory, number: int, today: date) -> list[Remedy]:
     """Return other weekly hours at which a booking that has lost its room would find one."""
-    remedies = _Remedies(history, history.row_count_until(number) - 1, today).find_all()
+    remedies = _Remedies(history, number, today).find_all()
     return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
 
 
@@ -169,12 +162,13 @@ class _Occupancy(Occupancy):
 class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
-    def __init__(self, history: RequestHistory, row: int, today: date | None) -> None:
-        self._history, self._request_row, self._parameters = history, row, history.parameters_of(row)
-        self._faculty_id, self._requirements = history.requester_of(row).faculty_id, self._parameters.fit or ANY
+    def __init__(self, history: RequestHistory, number: int, today: date | None) -> None:
+        self._history, self._booking = history, history.booking_by_number(number)
+        self._parameters, self._requirements = self._booking.parameters, self._booking.requirements
+        self._faculty_id = self._booking.faculty_id
         self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
-        self._calendar, self._today = history.terms[self._parameters.term].calendar_at(history.seq), today
+        self._calendar, self._today = self._booking.calendar, today
         if today is not None:
             self._requirements = remaining_requirements(self._requirements, self._calendar, today)
         self._times = self._times_at(self._requirements.hours)
@@ -221,32 +215,23 @@ class _Remedies:
 
     def _other_times(self) -> Iterator[Remedy]:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
-        examples = (self._history.parameters_of(group.example.row).fit or ANY for group in self._occupancy.groups)
-        hours_in_use = dict.fromkeys(example.hours for example in examples)
+        examples = (self._history.booking(group.example.row) for group in self._occupancy.groups)
+        hours_in_use = dict.fromkeys(example.requirements.hours for example in examples)
         for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._first_free_room):
             free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(without_weeks(hours)))
             yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 
     def _got_rooms_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
-        history, requester = self._history, self._history.requester_of(self._request_row)
-        requester_indexes = {number for number, other in enumerate(history.askers.values) if other[:2] == requester[:2]}
-        later_rows = (
-            row for row in range(self._request_row + 1, len(history.asker)) if history.asker[row] in requester_indexes
-        )
-        served_rows = [
-            row
-            for row in later_rows
-            if history.term_of(row) == self._parameters.term
-            and (history.parameters_of(row).fit or ANY).group == self._requirements.group
-            and not history.ended[row]
-            and history.placements(row, history.seq)
-        ]
-        if not served_rows:
-            return False
+        denial, term = self._booking, self._parameters.term
+        section = denial.faculty_id, denial.program_id, denial.requirements.group
+        states = {
+            later.state
+            for later in self._history.bookings(term, (HELD, CONFIRMED), after=denial.number)
+            if (later.faculty_id, later.program_id, later.requirements.group) == section and later.placements
+        }
         # The section's exam or lab leaves the denial of its lecture open.
-        is_held = any(not history.answered[row] for row in served_rows)
-        return is_held or self._request_row not in open_denials(history, self._parameters.term)
+        return HELD in states or (CONFIRMED in states and denial.row not in open_denials(self._history, term))
 
     def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
         return self._room_names(
@@ -285,19 +270,17 @@ class _Remedies:
             if rooms and (
                 destination := self._find_replacement_room(holder, catalog.bits[catalog.ids.index(rooms[0])])
             ):
-                name = display_name(history.program_of(holder.row), history.parameters_of(holder.row).fit)
-                yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=destination[0])
+                yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=history.booking(holder.row).name, to=destination[0])
                 if not (moves_left := moves_left - 1):
                     return
 
     def _find_replacement_room(self, holder: OccupiedRoom, excluded_rooms: int) -> Sequence[str]:
         """Return the room, if any, that a correction would choose for an occupant, other than `excluded_rooms`."""
-        room, requirements = self._catalog.rooms[holder.position], self._history.parameters_of(holder.row).fit or ANY
+        booking = self._history.booking(holder.row)
+        room, requirements = self._catalog.rooms[holder.position], booking.requirements
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
         times = searched_hours(requirements.times, self._calendar, self._today)
-        free_mask = (
-            self._occupancy.free_rooms(self._history.requester_of(holder.row).faculty_id, times) & ~excluded_rooms
-        )
+        free_mask = self._occupancy.free_rooms(booking.faculty_id, times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
         return self._room_names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))

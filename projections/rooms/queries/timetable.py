@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
-from itertools import compress
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Room
@@ -23,17 +22,18 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.records import TermRoomHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import today_if_running
 
 DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
-_IS_ACTIVE: Final = bytes(result in (HELD, CONFIRMED, CLOSED) for result in RESULTS).ljust(256, b"\0")
-"""A table for `bytes.translate` that marks the results with which a request has rooms, or had them at the end."""
+_ACTIVE: Final = HELD, CONFIRMED, CLOSED
+"""The states in which a request has rooms, or had them when its term was closed."""
 
 
 @added_fields("new_name")
@@ -104,39 +104,28 @@ def weekly_timetable(
     used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
     timetable: list[Meeting] = []
     for holder, dated_times in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
-        if requests is None or chronicle.decided[holder.row] in requests:
+        booking = chronicle.booking(holder.row, seq)
+        if requests is None or booking.number in requests:
             assigned_room = catalog.rooms[holder.position]
             single_rooms = (rooms[part] for part in assigned_room.parts or (assigned_room.id,) if part in rooms)
             for shown_room in [assigned_room] if assigned_room.id == room else single_rooms:
-                timetable += _occupant_meetings(chronicle, shown_room, holder, dated_times, seq, today)
+                timetable += _occupant_meetings(booking, shown_room, dated_times, today)
     return sorted(timetable, key=_sort_key)
 
 
 def program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
-    ids = {key for key, name in history.programs.items() if name == program}
-    requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
-    term_parameters = dict(history.wishes.parameters_of_term(term))
-    cross_listed_indexes = {
-        number
-        for number, parameters in term_parameters.items()
-        if parameters.fit and (names := parameters.fit.further_names) and is_listed_under(program, names)
-    }
-    return {
-        number
-        for number, requester_index, parameters_index in zip(history.decided, history.asker, history.wish, strict=True)
-        if (requester_index in requester_indexes or parameters_index in cross_listed_indexes)
-        and parameters_index in term_parameters
-    }
+
+    def belongs_to_program(booking: Booking) -> bool:
+        return booking.program == program or is_listed_under(program, booking.requirements.further_names)
+
+    return {booking.number for booking in history.search(belongs_to_program, term)}
 
 
-def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable[int], seq: int | None) -> set[str]:
+def _rooms_of(history: RequestHistory, term: TermRoomHistory, requests: Iterable[int], seq: int) -> set[str]:
     """Return the single rooms of these requests after event `seq`, whether or not the requests have ended."""
-    rows = (history.row_count_until(number) - 1 for number in requests)
-    seq = history.seq if seq is None else seq
-    placements = (
-        placement for row in rows if history.decided[row] <= seq for placement in history.placements(row, seq)
-    )
+    bookings = (history.booking_by_number(number, seq) for number in requests if number <= seq)
+    placements = (placement for booking in bookings for placement in booking.placements)
     rooms = (term.catalog_at(seq).rooms[placement.room] for placement in placements)
     return {single_room for room in rooms for single_room in room.parts or (room.id,)}
 
@@ -146,14 +135,13 @@ def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = N
 
     They are whole if that is every week.
     """
-    parameters = _request_parameters(history, meeting, seq)
-    calendar = history.terms[parameters.term].calendar_at(history.seq if seq is None else seq)
+    booking = history.booking_by_number(meeting.request, seq)
     if meeting.day is None:
-        return DatedTimes(ALWAYS, (), calendar)
+        return DatedTimes(ALWAYS, (), booking.calendar)
     start = meeting.day * SLOTS_A_DAY + meeting.start // SLOT_MINUTES
     hours = start, start + meeting.minutes // SLOT_MINUTES
-    weekly_hours = hours if is_weekly((parameters.fit or ANY).times) else restrict_to_weeks(hours, ALL_WEEKS)
-    return DatedTimes(Times.of(restrict_to_weeks(hours, meeting.weeks)), weekly_hours, calendar)
+    weekly_hours = hours if is_weekly(booking.hours) else restrict_to_weeks(hours, ALL_WEEKS)
+    return DatedTimes(Times.of(restrict_to_weeks(hours, meeting.weeks)), weekly_hours, booking.calendar)
 
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:
@@ -163,13 +151,7 @@ def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:
 
 def requirements_of(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> Requirements:
     """Return the requirements of a meeting's section, which include its details."""
-    return _request_parameters(history, meeting, seq).fit or ANY
-
-
-def _request_parameters(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> RequestParameters:
-    row = history.row_of(meeting.request)
-    assert row is not None, "every meeting belongs to a request"
-    return history.parameters_of(row) if seq is None else history.parameters_at(row, seq)
+    return history.booking_by_number(meeting.request, seq).requirements
 
 
 class TimetableExtent(NamedTuple):
@@ -186,12 +168,7 @@ class TimetableExtent(NamedTuple):
 
 def timetable_extent(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
-    active = set(compress(chronicle.wish, chronicle.result.translate(_IS_ACTIVE)))
-    distinct_hours = {
-        parameters.fit.times
-        for index, parameters in chronicle.wishes.parameters_of_term(term)
-        if index in active and parameters.fit and parameters.fit.hours
-    }
+    distinct_hours = {each.times for each in chronicle.distinct_requirements(term, _ACTIVE) if each.hours}
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
     if not spans:
         return None
@@ -201,47 +178,35 @@ def timetable_extent(chronicle: RequestHistory, term: str) -> TimetableExtent | 
 
 def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
-    return _programs_of(chronicle, list(_active_rows(chronicle, term)))
-
-
-def _programs_of(history: RequestHistory, rows: Sequence[int]) -> list[str]:
-    cross_listed_courses = {
-        name for row in rows for name in _course_names((history.parameters_of(row).fit or ANY).also)
-    }
-    return sorted({history.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
+    return list(course_titles(chronicle, term))
 
 
 def course_titles(history: RequestHistory, term: str, *, with_held: bool = True) -> dict[str, str]:
     """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
-    rows = [row for row in _active_rows(history, term) if with_held or history.answered[row]]
-    titles = dict.fromkeys(_programs_of(history, rows), "")
-    for row in rows:
-        if title := (history.parameters_of(row).fit or ANY).title:
-            titles[history.program_of(row)] = title
-    return titles
+    titles: dict[str, str] = {}
+    for booking in history.bookings(term, _ACTIVE if with_held else (CONFIRMED, CLOSED)):
+        titles[booking.program] = booking.requirements.title or titles.get(booking.program, "")
+        for name in _course_names(booking.requirements.also):
+            titles.setdefault(name, "")
+    return {name: titles[name] for name in sorted(titles, key=name_sort_key)}
 
 
 def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
     requests: dict[str, list[int]] = {}
-    term_parameters = dict(history.wishes.parameters_of_term(term))
-    for number, index in zip(history.decided, history.wish, strict=True):
-        parameters = term_parameters.get(index)
-        if parameters is not None and parameters.fit and parameters.fit.details:
-            for name in dict(parameters.fit.details).get("instructor", "").split(";"):
-                if name.strip():
-                    requests.setdefault(name.strip(), []).append(number)
+    for booking in history.bookings(term):
+        for name in dict(booking.requirements.details).get("instructor", "").split(";"):
+            if name.strip():
+                requests.setdefault(name.strip(), []).append(booking.number)
     return requests
 
 
 def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
     requests: dict[str, list[int]] = {}
-    for row in _active_rows(history, term):
-        requirements = history.parameters_of(row).fit or ANY
-        if history.answered[row]:
-            for name in (section_name(history.program_of(row), requirements.group), *requirements.further_names):
-                requests.setdefault(name, []).append(history.decided[row])
+    for booking in history.bookings(term, (CONFIRMED, CLOSED)):
+        for name in (section_name(booking.program, booking.requirements.group), *booking.requirements.further_names):
+            requests.setdefault(name, []).append(booking.number)
     return requests
 
 
@@ -255,26 +220,19 @@ def _course_names(sections: Sequence[str]) -> set[str]:
     return {name.rpartition(" ")[0] or name for name in sections}
 
 
-def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
-    """Return the row indexes of the requests that have rooms in a term, or had them when it was closed."""
-    return (row for row in history.rows_of_term(term) if _IS_ACTIVE[history.result[row]])
-
-
-def _occupant_meetings(
-    history: RequestHistory, room: Room, holder: OccupiedRoom, dated_times: DatedTimes, seq: int, today: date | None
-) -> Iterator[Meeting]:
-    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
+def _occupant_meetings(booking: Booking, room: Room, dated_times: DatedTimes, today: date | None) -> Iterator[Meeting]:
+    requirements = booking.requirements
     whole_week = Meeting(
         day=None,
         start=0,
         end=DAY_MINUTES,
         room=room,
-        program=history.program_of(row),
+        program=booking.program,
         group=requirements.group,
         seats=requirements.seats,
-        faculty=history.faculties[history.requester_of(row).faculty_id],
-        request=history.decided[row],
-        waits=holder.waits,
+        faculty=booking.faculty,
+        request=booking.number,
+        waits=not booking.answered_seq,
         new_name=requirements.name,
     )
     if not dated_times.hours and dated_times.stored == ALWAYS:

@@ -18,7 +18,6 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
 from projections.rooms.domain.requested_dates import times_by_enrollment
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants
@@ -141,14 +140,13 @@ class _Proration:
         if (calendar := term_history.calendar_at(seq)) is not None:
             self._term_days, self._class_days = calendar.term_days, calendar.class_days
             return
-        holders = [holder for holder in history.room_occupants(term_history, seq) if not holder.waits]
-        requirements = [history.parameters_of(holder.row).fit or ANY for holder in holders]
-        week_masks = [request.weeks for request in requirements]
-        placement_times = [
-            history.placed_times(row, room, seq)
-            for (room, row, _, _), request in zip(holders, requirements, strict=True)
-            if row in history.versions or request.schedule
-        ]
+        week_masks, placement_times = [], []
+        for position, row, is_pending, _ in history.room_occupants(term_history, seq):
+            if not is_pending:
+                booking = history.booking(row, seq)
+                week_masks.append(booking.requirements.weeks)
+                if booking.revision_seqs or booking.requirements.schedule:
+                    placement_times.append(booking.times_in(position))
         for times in (*placement_times, *self._closures.values()):
             # A set that reaches the last possible week means "all weeks except", and names those exceptions.
             week_masks += [weeks if weeks <= ALL_WEEKS >> 1 else ALL_WEEKS ^ weeks for _, _, weeks in times.spans]
@@ -179,12 +177,12 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
     for (position, row, waits, is_mobile), dated_times in occupants(history, term_history, seq, with_past=True):
         if waits:
             continue
-        assigned_room, requirements = catalog.rooms[position], history.parameters_of(row).fit or ANY
-        faculty = history.faculties[history.requester_of(row).faculty_id]
+        booking = history.booking(row)
+        assigned_room, requirements = catalog.rooms[position], booking.requirements
         is_shared = bool(requirements.hours) or dated_times.stored != ALWAYS
         for seats, times in times_by_enrollment(requirements, dated_times.stored, dated_times.calendar):
             minutes = proration.minutes(times, class_days_only=is_weekly(dated_times.hours))
             fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
             for part in assigned_room.parts or (assigned_room.id,):
                 if part in rooms:  # the room of a past meeting may have been removed since
-                    yield RoomUsage(rooms[part], faculty, minutes, fill_ratio, is_shared, is_mobile)
+                    yield RoomUsage(rooms[part], booking.faculty, minutes, fill_ratio, is_shared, is_mobile)
