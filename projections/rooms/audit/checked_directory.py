@@ -12,7 +12,6 @@ from projections.rooms.directory import events as directory
 from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.policies.base import OVER_CAPACITY
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
 _CHANGES: Final = frozenset(("Released", "Reinstated", "Corrected", "TermDated", "TermRelisted", "TermClosed"))
@@ -207,7 +206,7 @@ def _required_level(entry: LogEntry, record: events.Record) -> int:
 
 
 def _is_over_capacity(record: events.Record) -> bool:
-    return type(record) is events.Reserved and record.policy == OVER_CAPACITY
+    return type(record) is events.Reserved and record.policy == events.OVER_CAPACITY
 
 
 def _may_change_directory(actor: str, record: events.Record) -> bool:

@@ -35,7 +35,6 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
-from projections.rooms.policies.base import OVER_CAPACITY
 from projections.rooms.upcast import record_of
 
 VIOLATIONS_MAX = 1_000
@@ -601,7 +600,7 @@ class RoomsChecker:
                 )
         if reserved_event.seats or reserved_event.needs:
             needs = set(map(normalize_name, reserved_event.needs))
-            seats = 0 if reserved_event.policy == OVER_CAPACITY else reserved_event.seats
+            seats = 0 if reserved_event.policy == events.OVER_CAPACITY else reserved_event.seats
             for room in rooms:
                 if catalog.seats[room] < seats or not needs <= catalog.labels[room]:
                     self._report_violation(

@@ -47,7 +47,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, allocation_
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
-from projections.rooms.policies.base import OVER_CAPACITY, PLANNED, Policy, RoomSelection
+from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.holds import Hold
@@ -383,7 +383,7 @@ def _select_rooms(
         selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
         if selection is None and command.over_capacity and requirements is not None:
             selection = planned_room(catalog, free_mask, classrooms, labs, requirements._replace(seats=0), room)
-            policy_number = OVER_CAPACITY
+            policy_number = events.OVER_CAPACITY
     if selection is None and (room is None or not command.planned_only):
         policy = settings.policy if requirements is None else BY_FIT
         selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)

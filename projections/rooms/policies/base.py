@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.events import OVER_CAPACITY
 
 
 class RoomSelection(NamedTuple):
@@ -102,9 +103,6 @@ BEST_FIT: Final = "best-fit/1"
 
 PLANNED: Final = 3
 """The number of the policy for requests that get their planned room (`projections.rooms.policies.planned`)."""
-
-OVER_CAPACITY: Final = 4
-"""The number that records an operator's choice of a room with too few seats."""
 
 POLICY_NAMES: Final[dict[int, str]] = {
     **{policy.number: policy.name for policy in POLICIES.values()},

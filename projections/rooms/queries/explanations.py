@@ -30,8 +30,9 @@ from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements, section_name
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
-from projections.rooms.policies.base import OVER_CAPACITY, PLANNED, POLICIES, POLICY_NAMES, RoomSelection
+from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import (
     BY_FIT,
     available_rooms,

@@ -19,10 +19,11 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.policies.base import OVER_CAPACITY, PLANNED
+from projections.rooms.policies.base import PLANNED
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.placements import PlacementQuery
