@@ -6,15 +6,18 @@ from typing import NamedTuple
 
 from es.log.snapshot import catch_up, restore_copy, state_digest
 from es.replication.fold import Fold
+from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_lookup_key
 from projections.rooms.history.records import InternedValues, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME
+from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
+from projections.rooms.replay import PartialReplay
 
 END_OF_TIME_US = 1 << 62
 
@@ -60,6 +63,32 @@ def assert_agree(copies, probes):
             assert value == summary[part], f"{name} and {first_name} differ in {part}"
 
 
+class QuickReplays:
+    """What `aulario replay --quick` builds: replays that skip the requests of some terms.
+
+    One skips the terms with even numbers and one those with odd numbers, so each term is both listed and skipped.
+    """
+
+    def __init__(self):
+        self._replays = {parity: PartialReplay(range(1 - parity, 1_000, 2)) for parity in (0, 1)}
+
+    def assert_agree_with(self, history, log):
+        """Catch up with the full read model `history`, and assert that each open term has the same allocations."""
+        terms = outline_terms(log.find_batches_containing(TERM_EVENT_PREFIX, history.seq), history.seq)
+        for parity, replay in self._replays.items():
+            violation = replay.apply(list(log.batches(replay.history.seq + 1)))
+            assert violation is None, f"a quick replay stops: {violation}"
+            assert replay.history.seq == history.seq
+            for term in terms:
+                if term.number % 2 == parity and term.closed_seq is None:
+                    quick, full = _term_listings(replay.history, term.name), _term_listings(history, term.name)
+                    assert quick == full, f"a quick replay and a full one differ in {term.name}"
+
+
+def _term_listings(history, term):
+    return list(AllocationHistory(history).allocations_in(term)), PlacementQuery(history, term).closures()
+
+
 def assert_same_answers(history, other):
     """Assert that queries give equal results on two read models. This is slower than comparing their contents."""
     for query in (
@@ -79,12 +108,10 @@ def _summary(copy):
         "next deadline": copy.state.next_deadline(),
         "expiries": copy.machine.due(END_OF_TIME_US, 1_000),
     }
-    # Probes sample the occupancy. These attributes, which the digest omits, show a difference at any other time.
+    # Probes only sample the occupancy, and the digest omits whatever a snapshot omits.
     for term in copy.machine.inventory.terms.values():
-        summary[f"free rooms of {term.name}"] = term.free, term.timetable.rooms, term.timetable._rooms_by_span
-        summary[f"weeks of {term.name}"] = {
-            slot: rooms for slot, rooms in term.timetable._rooms_in_any_week.items() if rooms
-        }
+        for name, value in _term_attributes(copy.machine.inventory, term).items():
+            summary[f"the state's {name} of {term.name}"] = value
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
@@ -96,6 +123,42 @@ def _summary(copy):
             summary[f"{name} of {term.name}"] = getattr(term, name)
         summary[f"_catalogs of {term.name}"] = [(seq, each.rows) for seq, each in summary[f"_catalogs of {term.name}"]]
     return summary
+
+
+def _term_attributes(state, term):
+    """Return every attribute of a `Term` and of its timetable, in a form that is equal between correct copies."""
+    attributes = _attributes(term) | {f"timetable.{name}": value for name, value in _attributes(term.timetable).items()}
+    del attributes["timetable"]
+    attributes["catalog"] = term.catalog.catalog_id, term.catalog.rows
+    attributes["neighbors"] = [neighbor.name for neighbor in term.neighbors]
+    attributes["opener"] = term.opener and [_attributes(usage) for usage in term.opener]
+
+    # A snapshot drops the keys of released allocations from these two indexes.
+    attributes["takers"] = state.confirmed_keys(term)
+    live_keys = {transaction_lookup_key(*transaction) for transaction in attributes["takers"]}
+    attributes["long_ids"] = {key: name for key, name in term.long_ids.items() if key in live_keys}
+
+    # A timetable that has been in use keeps harmless traces of the rooms that were vacated.
+    timetable = term.timetable
+    by_week = {week: _without_empty(by_slot) for week, by_slot in timetable._rooms_by_week_and_slot.items()}
+    attributes["timetable._rooms_by_week_and_slot"] = _without_empty(by_week)
+    attributes["timetable._rooms_in_any_week"] = _without_empty(timetable._rooms_in_any_week)
+    # Surplus start slots are such traces too, but every slot in which a room becomes occupied must be among them.
+    attributes["timetable._start_slot_mask"] = {
+        slot
+        for by_slot in by_week.values()
+        for slot, rooms in by_slot.items()
+        if rooms & ~by_slot.get(slot - 1, 0) and timetable._start_slot_mask >> slot & 1
+    }
+    return attributes
+
+
+def _attributes(instance):
+    return {name: getattr(instance, name) for name in type(instance).__slots__}
+
+
+def _without_empty(mapping):
+    return {key: value for key, value in mapping.items() if value}
 
 
 def _allocations_of_state(machine):

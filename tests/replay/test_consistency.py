@@ -1,4 +1,4 @@
-"""After every operation, the primary, the backup, restored snapshots and a replay from the first event agree."""
+"""After every operation, the primary, the backup, restored snapshots, and full and quick replays agree."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ import pytest
 
 from tests.property.bookings.histories import MixedHistory
 from tests.replay.cluster import ReplicatedCampus
-from tests.replay.copies import Copy, assert_agree, assert_same_answers
+from tests.replay.copies import Copy, QuickReplays, assert_agree, assert_same_answers
 from tests.replay.coverage import REQUIRED, occurrences
 from tests.replay.directory_operations import DirectoryOperations
 from tests.replay.probes import probes_for
+from tests.unit.ops.command import aulario
 
 SEEDS = range(5)
 OPERATIONS = 80
@@ -25,6 +26,7 @@ def test_a17_all_copies_agree_after_every_operation(seed, tmp_path):
     operations = random_operations(seed, tmp_path)
     campus, cluster, random = operations.campus, operations.campus.cluster, Random(seed)
     replay = Copy(campus.replay.state, campus.history)  # follows the backup's log, from the first event on
+    quick_replays = QuickReplays()
     with closing(cluster), operations.reporting_failures():
         for _ in range(OPERATIONS):
             run_one_operation(operations)
@@ -38,7 +40,15 @@ def test_a17_all_copies_agree_after_every_operation(seed, tmp_path):
             }
             # Probes are commands that every copy must decide alike, and as the read model predicts.
             assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.directory.probes())
+            quick_replays.assert_agree_with(replay.history, cluster.backup.log)
         assert_same_answers(replay.restored().history, replay.history)
+        data_dir = cluster.backup.disk.path
+
+    # The command itself chooses the terms to skip: those that are closed, or else those that `--term` does not name.
+    for options in [(), ("--term", random.choice(list(replay.history.terms)), "--all")]:
+        full, quick = (aulario("replay", data_dir, "-o", "json", *options, *flag) for flag in ((), ("--quick",)))
+        assert (full.returncode, quick.returncode) == (0, 0), full.stderr + quick.stderr
+        assert quick.stdout == full.stdout
 
 
 def random_operations(seed, directory):
