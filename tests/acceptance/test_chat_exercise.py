@@ -43,13 +43,6 @@ async def manager_counts(chat: RunningChat) -> tuple[int, int, int]:
     return int(samples["chat_groups"]), int(samples["chat_subscriptions"]), int(samples["chat_published_total"])
 
 
-async def wait_for_no_subscriptions(chat: RunningChat) -> None:
-    """Wait until the subscriptions of earlier tests have ended."""
-    async with asyncio.timeout(WITHIN_S):
-        while (await manager_counts(chat))[1]:
-            await asyncio.sleep(0.1)
-
-
 async def renew_lock(writer: RpcClient, group: str, number: int) -> None:
     """Renew a lock until cancelled."""
     while True:
@@ -87,7 +80,6 @@ def test_1_there_is_one_topic_per_group(chat: RunningChat) -> None:
 def test_2_users_subscribe_to_every_group_and_censors_to_only_one(chat: RunningChat) -> None:
     async def scenario() -> None:
         groups = ["q2 one", "q2 two", "q2 three"]
-        await wait_for_no_subscriptions(chat)
         async with party(chat, {"q2-ana": groups, "q2-luis": groups}, censors=["q2-eva"]) as clients:
             for guest in clients.users.values():
                 await guest.person.login()
@@ -158,7 +150,6 @@ def test_6_to_11_each_operation_subscribes_unsubscribes_or_publishes(chat: Runni
     """
 
     async def scenario() -> None:
-        await wait_for_no_subscriptions(chat)
         groups = ["q6 one", "q6 two"]
         async with party(chat, {"q6-ana": groups}, censors=["q6-eva"], advertisers=["q6-books"]) as clients:
             ana, eva, books = (
@@ -210,7 +201,6 @@ def test_12_content_filter_saves_the_most_deliveries_when_following_one_user() -
 
 def test_13_only_users_and_censors_renew_subscription_leases(chat: RunningChat) -> None:
     async def scenario() -> None:
-        await wait_for_no_subscriptions(chat)
         async with party(chat, {"q13-ana": ["q13"], "q13-luis": ["q13"]}, ["q13-eva"], ["q13-books"]) as clients:
             ana = clients.users["q13-ana"]
             await ana.person.login()

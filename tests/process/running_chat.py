@@ -17,7 +17,7 @@ from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.config.directory import config_path
 from projections.chat.group_membership import CreateGroup, Join
-from tests.process.running_cluster import WITHIN_S, RunningCluster, wait_for
+from tests.process.running_cluster import WITHIN_S, RunningCluster, metrics, wait_for
 
 POLL_S = 0.01
 
@@ -106,9 +106,23 @@ async def party(
     advertisers: Sequence[str] = (),
 ) -> AsyncIterator[Party]:
     """Create the users' groups and all keys, and yield the clients. Close their connections at the end."""
+    await _wait_for_no_subscriptions(chat)
     with open_sockets() as sockets:
         async with _party(chat, sockets, users, censors, advertisers) as participants:
             yield participants
+
+
+async def _wait_for_no_subscriptions(chat: RunningChat) -> None:
+    """Wait until the subscriptions of earlier tests have ended.
+
+    A client that was killed stays online until its lease expires. The next test would see its GONE, or miss the HERE of
+    a user with the same name.
+    """
+
+    def has_no_subscriptions() -> bool:
+        return not metrics(chat.active()["http"])["chat_subscriptions"]
+
+    await asyncio.to_thread(wait_for, has_no_subscriptions, "the end of earlier subscriptions")
 
 
 @asynccontextmanager
