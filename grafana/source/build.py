@@ -125,11 +125,7 @@ def _variables(board: Board) -> list[Builder[model.VariableModel]]:
     source = dashboard.DatasourceVariable("datasource").label("Prometheus").type("prometheus")
     # Preselect the provisioned data source: Grafana's default one may be another Prometheus.
     source = source.current(model.VariableOption(selected=True, text="Aulario", value="aulario"))
-    # Grafana selects the first cluster. A messenger's id is its room cluster's id plus "-chat", so it comes second.
-    variables: list[Builder[model.VariableModel]] = [
-        source,
-        _label_variable(board.cluster_variable, board.clusters, "cluster"),
-    ]
+    variables: list[Builder[model.VariableModel]] = [source, _cluster_variable(board)]
     for name, metric in board.variables.items():
         variables.append(
             _label_variable(name, f"{metric}{{{CLUSTER}}}", name)
@@ -139,6 +135,25 @@ def _variables(board: Board) -> list[Builder[model.VariableModel]]:
             .current(model.VariableOption(selected=True, text="All", value="$__all"))
         )
     return variables
+
+
+def _cluster_variable(board: Board) -> dashboard.QueryVariable:
+    """List the clusters of the time range, running ones first, because Grafana selects the first.
+
+    They are ranked by their latest scrape: after Prometheus restarts, a replaced cluster looks up for five minutes.
+    """
+    known = f"group by (cluster) (last_over_time({board.clusters}[$__range]))"
+    running = 'max by (cluster) (timestamp(up{cluster!~".+-chat"}) and up == 1)'
+    running_messengers = "max by (cluster) (timestamp(up) and up == 1) / 2"  # after their room clusters
+    return (
+        dashboard.QueryVariable(board.cluster_variable)
+        .label(board.cluster_variable.capitalize())
+        .datasource(SOURCE)
+        .query(f"query_result(sort_desc(({running} or {running_messengers} or {known}) and {known}))")
+        .regex('/cluster="([^"]+)"/')
+        .refresh(model.VariableRefresh.ON_TIME_RANGE_CHANGED)
+        .sort(model.VariableSort.DISABLED)
+    )
 
 
 def _label_variable(name: str, series: str, label: str) -> dashboard.QueryVariable:

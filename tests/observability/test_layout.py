@@ -71,10 +71,9 @@ def test_panels_do_not_overlap_and_have_unique_ids(board):
 @each_board
 def test_a_dashboard_shows_exactly_one_cluster(board):
     variable = load(board)["templating"]["list"][1]
-    assert variable["query"].endswith(", cluster)")
+    assert re.search(variable["regex"].strip("/"), '{cluster="c-1"} 1 1700000000000')[1] == "c-1"
     assert not variable.get("multi")
     assert not variable.get("includeAll")
-    assert variable["sort"] == 1, "alphabetical, so that a room cluster comes before its messenger"
     for panel in panels(board):
         for target in panel["targets"]:
             assert f'cluster=~"${variable["name"]}"' in target["expr"], panel["title"]
