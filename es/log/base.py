@@ -47,7 +47,7 @@ class LogWrite:
                     The caller must already have exported the removed batches.
     batches         batches to append; each must continue the chain.
     commit_seq      highest sequence number known to be committed; the stored value never decreases.
-    records         small named values (`promised`, `proposed`, `register`), each replaced as a whole.
+    records         small named values (such as `promised` and `register`), each replaced as a whole.
     """
 
     batches: Sequence[Batch] = ()

@@ -16,7 +16,17 @@ from es.replication.clock_reading import ClockReading
 from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_snapshot_due
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
-from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
+from es.replication.messages import (
+    CompareAndSwap,
+    Member,
+    Message,
+    RebuildChallenge,
+    Register,
+    pack,
+    unpack_challenge,
+    unpack_register,
+)
+from es.replication.metadata_keys import CHALLENGE
 from es.replication.metadata_keys import PROMISED as PROMISED
 from es.replication.metadata_keys import PROPOSED as PROPOSED
 from es.replication.metadata_keys import REGISTER as REGISTER
@@ -44,6 +54,7 @@ NodeWhy: TypeAlias = Literal[
     "not from the primary",
     "not leading",
     "outdated",
+    "replaced witness",
     "rolled back",
     "rolled back no longer",
     "stale epoch",
@@ -63,6 +74,8 @@ class DataNode:
     Attributes:
         register: The newest cluster configuration (epoch, primary, in-sync members) known to this node.
         promised: The lowest epoch that this node will follow. It is never below the register's epoch.
+        proposed: The register with which this node last tried to add a member (R10).
+        challenge: The challenge of the last replacement witness that this node agreed to answer (R19).
         commit_seq: The commit point, which never decreases. Events applied beyond it are speculative.
         life: A unique id for this run of the process.
         last_ts_us: The latest known log time, from the last batch or a later beacon of the primary (R13).
@@ -90,6 +103,9 @@ class DataNode:
         self.fed_seq = self.commit_seq  # read models are fed only batches that commit after startup
         stored_register = log.record(REGISTER)
         self.register: Register | None = unpack_register(stored_register) if stored_register is not None else None
+        stored_proposal, stored_challenge = log.record(PROPOSED), log.record(CHALLENGE)
+        self.proposed = unpack_register(stored_proposal) if stored_proposal is not None else None
+        self.challenge = unpack_challenge(stored_challenge) if stored_challenge is not None else None
         stored_promise = log.record(PROMISED)
         known_epoch = max(self.chain.head.epoch, self.register.epoch if self.register else 0)
         self.promised = max(known_epoch, int.from_bytes(stored_promise, "big") if stored_promise is not None else 0)
@@ -105,6 +121,7 @@ class DataNode:
         self._seq_at_snapshot_interval = self.commit_seq
         self._last_write_serial = 0
         self._register_write_serial = 0
+        self._challenge_write_serial = 0
         self._pending_writes: deque[tuple[int, int, LogHead]] = deque()
         """For each unfinished write: its serial number, when it was requested, and the log's head after it."""
         self._last_write_us = 0
@@ -115,9 +132,20 @@ class DataNode:
         """The epoch of the newest cluster membership record (`Register`) known to this node, or 0 if it has none."""
         return self.register.epoch if self.register is not None else 0
 
+    @property
+    def may_request_swap(self) -> bool:
+        """Whether a rebuild of the witness would take a swap from this node into account (R10, R19)."""
+        if self.awaited_witness is not None:
+            return False
+        # Otherwise the witness could get two epochs ahead of every disk, and a rebuilt one would grant an epoch again.
+        # No rebuild starts below epoch 1.
+        return self.register_is_durable or self.epoch == 1
+
     def request_register_swap(self, primary: Member, in_sync: tuple[Member, ...]) -> None:
         """Ask the witness to replace its membership record (`Register`), using compare-and-swap."""
         assert self.witness_said_us is not None, "a swap requires an earlier reply from the witness"
+        if not self.may_request_swap:
+            return
         witness_time_us = self.witness_said_us
         self.send_to_witness(
             CompareAndSwap(
@@ -238,6 +266,7 @@ class DataNode:
         """
         assert self.register is not None
         proposal = self.register._replace(epoch=self.epoch + 1, primary=self.me, in_sync=in_sync, author=self.life)
+        self.proposed = proposal
         return self.persist(now_us, records=((PROPOSED, proposal.pack()),))
 
     def _keeps_same_primary(self, register: Register) -> bool:
@@ -249,6 +278,38 @@ class DataNode:
         """Persist a promise never to follow an epoch below `epoch`, and return the write's serial number (R5)."""
         self.promised = max(self.promised, epoch)
         return self.persist(now_us, records=((PROMISED, self.promised.to_bytes(8, "big")),))
+
+    # -- replacement of the witness (R19)
+
+    @property
+    def witness_generation(self) -> int:
+        """The lowest generation of a register that this node will adopt."""
+        adopted = self.register.witness_generation if self.register is not None else 0
+        return max(adopted, self.challenge.generation if self.challenge is not None else 0)
+
+    @property
+    def awaited_witness(self) -> str | None:
+        """The id of the replacement witness whose register this node is waiting for, if any."""
+        register, challenge = self.register, self.challenge
+        if challenge is None or (register is not None and register.witness_generation >= challenge.generation):
+            return None
+        return challenge.witness_id
+
+    def may_answer(self, challenge: RebuildChallenge) -> bool:
+        """Return whether a challenge is from the awaited witness, or of a higher generation than any before."""
+        if challenge == self.challenge:
+            return self.awaited_witness is not None
+        return challenge.generation > self.witness_generation
+
+    def store_challenge(self, challenge: RebuildChallenge, now_us: int) -> None:
+        """Give up all earlier witnesses in favor of the sender of `challenge`, and request that this be stored."""
+        self.challenge = challenge
+        self._challenge_write_serial = self.persist(now_us, records=((CHALLENGE, pack(challenge)),))
+
+    @property
+    def challenge_is_durable(self) -> bool:
+        """Whether `challenge`, and therefore every register that was adopted before it, has been fsynced."""
+        return self.is_durable(self._challenge_write_serial)
 
     # -- commit point and application state
 

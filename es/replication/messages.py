@@ -290,6 +290,25 @@ class Unregistered(NamedTuple):
     head_epoch: int
 
 
+class RebuildChallenge(NamedTuple):
+    """Witness → server: the reply of a replacement witness to a heartbeat, until it has a register (R19)."""
+
+    cluster_id: str
+    generation: int
+    witness_id: str
+
+
+class RebuildAnswer(NamedTuple):
+    """Server → witness: the answer to a `RebuildChallenge`, with the registers on the disk of `member`."""
+
+    cluster_id: str
+    generation: int
+    witness_id: str
+    member: Member
+    register: Register | None
+    proposed: Register | None
+
+
 Message: TypeAlias = (
     Frame
     | Beacon
@@ -310,6 +329,8 @@ Message: TypeAlias = (
     | Registered
     | Challenge
     | Unregistered
+    | RebuildChallenge
+    | RebuildAnswer
 )
 
 _Check: TypeAlias = Callable[[Any], Any]
@@ -323,7 +344,9 @@ def sender_of(message: Message) -> str | None:
     """
     if isinstance(message, Beacon):
         return message.register.primary.node
-    if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving | Unregistered):
+    if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving):
+        return message.member.node
+    if isinstance(message, Unregistered | RebuildAnswer):
         return message.member.node
     if isinstance(message, StateDigest):
         return message.node
@@ -410,6 +433,10 @@ def _parse_register(value: Any) -> Register:
     )
 
 
+def _parse_optional_register(value: Any) -> Register | None:
+    return None if value is None else _parse_register(value)
+
+
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "frame": (Frame, (_parse_name, _parse_number, _parse_number, _parse_bytes)),
     "beacon": (Beacon, (_parse_register, _parse_number, _parse_hash, _parse_number, _parse_number, _parse_number)),
@@ -439,6 +466,11 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "registered": (Registered, (_parse_register, _parse_number)),
     "challenge": (Challenge, (_parse_name, _parse_name)),
     "unregistered": (Unregistered, (_parse_name, _parse_member, _parse_name, _parse_number, _parse_number)),
+    "rebuild-challenge": (RebuildChallenge, (_parse_name, _parse_number, _parse_name)),
+    "rebuild-answer": (
+        RebuildAnswer,
+        (_parse_name, _parse_number, _parse_name, _parse_member, _parse_optional_register, _parse_optional_register),
+    ),
 }
 _KIND = {message: kind for kind, (message, _) in _SCHEMA.items()}
 
@@ -467,6 +499,14 @@ def unpack_register(data: bytes) -> Register:
         return _parse_register(unpack_single_value(data))
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"invalid cluster membership record (register): {error}") from None
+
+
+def unpack_challenge(data: bytes) -> RebuildChallenge:
+    """Decode a stored `RebuildChallenge`. Raise RemoteProtocolError if it is invalid."""
+    challenge = unpack(data)
+    if not isinstance(challenge, RebuildChallenge):
+        raise RemoteProtocolError(f"expected a stored challenge, but found {type(challenge).__name__}")
+    return challenge
 
 
 def sorted_members(*members: Member) -> tuple[Member, ...]:

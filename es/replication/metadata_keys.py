@@ -5,3 +5,4 @@ from typing import Final
 REGISTER: Final = "register"
 PROMISED: Final = "promised"
 PROPOSED: Final = "proposed"
+CHALLENGE: Final = "challenge"

@@ -43,6 +43,8 @@ from es.replication.messages import (
     Mismatch,
     Outdated,
     Prevote,
+    RebuildAnswer,
+    RebuildChallenge,
     Register,
     Registered,
     RolledBack,
@@ -179,6 +181,8 @@ class Replica:
             return None
         if backup_role.primary and backup_role.primary_silence_us(now.boot_us) < node.timing.grace_us:
             return None
+        if node.awaited_witness is not None:
+            return "the new witness has not rebuilt its register yet, so no server can become primary"
         if self._is_witness_silent:
             return WITNESS_SILENT
         register = node.register
@@ -361,6 +365,8 @@ class Replica:
                 self._on_prevote_granted(message, now)
             case Challenge():
                 self._on_challenge(message)
+            case RebuildChallenge():
+                self._on_rebuild_challenge(message, now)
             case _:
                 self.node.count_ignored("not for a data node")
 
@@ -432,6 +438,9 @@ class Replica:
             node.count_ignored("stale epoch")
             if register.epoch < node.epoch:  # an epoch that was only promised may never begin, so it is not reported
                 node.send_to_peer(sender, Outdated(node.cluster_id, node.epoch))
+            return
+        if register.epoch > node.epoch and register.witness_generation < node.witness_generation:
+            node.count_ignored("replaced witness")  # the rebuilt register may have the same epoch (R19)
             return
         if register.epoch > node.epoch and not self._trusts_unconfirmed_epoch(sender, now):
             node.count_ignored("epoch not confirmed yet")
@@ -579,10 +588,23 @@ class Replica:
         head = node.chain.head
         node.send_to_witness(Unregistered(node.cluster_id, node.me, challenge.nonce, head.seq, head.epoch))
 
+    def _on_rebuild_challenge(self, challenge: RebuildChallenge, now: ClockReading) -> None:
+        """Store a replacement witness's challenge, and answer when the witness repeats it (R19)."""
+        node = self.node
+        if not node.may_answer(challenge):
+            node.count_ignored("replaced witness")
+        elif challenge != node.challenge:
+            node.store_challenge(challenge, now.boot_us)
+        elif node.challenge_is_durable:
+            node.send_to_witness(RebuildAnswer(*challenge, node.me, node.register, node.proposed))
+
     def _on_registered(self, registered: Registered, now: ClockReading) -> None:
         node = self.node
         is_first = node.witness_said_us is None
         register, current_register = registered.register, node.register
+        if register.witness_generation < node.witness_generation:
+            node.count_ignored("replaced witness")
+            return
         # The witness grants each epoch once, so two records of one epoch mean that it was rolled back (R17).
         if current_register is not None and register.epoch == current_register.epoch and register != current_register:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
@@ -625,6 +647,8 @@ class Replica:
         if backup_role is None or register is None or node.me not in register.in_sync:
             return
         if not self.may_send_heartbeats(now):  # a node with a stalled disk could not commit anything (R9)
+            return
+        if not node.may_request_swap:  # a promise without a claim would only stop the primary's commits
             return
         # A claim must quote a timestamp of the witness (R16). After a handover, the successor goes first (R11).
         if node.witness_said_us is None or self._awaits_successor(now):

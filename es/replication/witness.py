@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
 
 from es.log.base import EventLog
 from es.replication.bootstrap import Bootstrap
@@ -27,12 +27,16 @@ from es.replication.messages import (
     Member,
     Message,
     Prevote,
+    RebuildAnswer,
     Register,
     Registered,
     Unregistered,
     unpack_register,
 )
 from es.replication.timing import Timing
+
+if TYPE_CHECKING:
+    from es.replication.rebuild import Rebuild
 
 WitnessWhy: TypeAlias = Literal[
     "another cluster",
@@ -77,7 +81,7 @@ class Witness:
     """Arbitrate failover: answer the heartbeats, takeover requests and membership changes of the servers in `names`.
 
     `register` is the stored membership record. If it is None, the witness grants nothing (R10) until `bootstrap`, if
-    given, has created the cluster's first record (R18).
+    given, has created the cluster's first record (R18), or `rebuild` has recovered it from the running servers (R19).
     """
 
     def __init__(
@@ -87,9 +91,11 @@ class Witness:
         now_us: int,
         names: Collection[str],
         bootstrap: Bootstrap | None = None,
+        rebuild: Rebuild | None = None,
     ) -> None:
         self.register = register
         self.bootstrap = bootstrap
+        self.rebuild = rebuild
         self.names = frozenset(names)
         self.timing = timing
         self.started_us = now_us
@@ -100,6 +106,8 @@ class Witness:
     def step(self, message: Message, now_us: int) -> list[WitnessEffect]:
         """Handle a server's message and return the effects. Replies include the current membership record."""
         register = self.register
+        if register is None and self.rebuild is not None:
+            return self._step_while_rebuilding(self.rebuild, message, now_us)
         if register is None:
             return self._step_without_register(message, now_us)
         if not isinstance(message, Heartbeat | Prevote | CompareAndSwap | Leaving):
@@ -136,11 +144,32 @@ class Witness:
         if not bootstrap.matches_challenge(message):
             return self._ignore("answer to another challenge")
         bootstrap.answers[node] = message
-        self.register = bootstrap.first_register()
-        if self.register is None:
+        return self._start_with_register(bootstrap.first_register(), node, now_us)
+
+    def _step_while_rebuilding(self, rebuild: Rebuild, message: Message, now_us: int) -> list[WitnessEffect]:
+        """Challenge the servers, and rebuild the register from their answers (R19)."""
+        if not isinstance(message, Heartbeat | RebuildAnswer):
+            return self._ignore("empty witness")
+        node = message.member.node
+        if message.cluster_id != rebuild.challenge.cluster_id or node not in self.names:
+            return self._ignore("another cluster")
+        if isinstance(message, Heartbeat):
+            return [SendReply(node, rebuild.challenge)]
+        if not rebuild.matches_challenge(message):
+            return self._ignore("answer to another challenge")
+        rebuild.answers[node] = message
+        try:
+            register = rebuild.rebuilt_register()
+        except ValueError as error:
+            return [Halt("REGISTERS_DIFFER", f"{error}: keep every data directory as it is, and compare the logs")]
+        return self._start_with_register(register, node, now_us)
+
+    def _start_with_register(self, register: Register | None, node: str, now_us: int) -> list[WitnessEffect]:
+        if register is None:
             return []
-        self.started_us = now_us  # the first primary gets a full failover timeout to claim its role
-        return [SaveRegister(self.register), SendReply(node, Registered(self.register, now_us))]
+        self.register = register
+        self.started_us = now_us  # its primary gets a full failover timeout to claim its role
+        return [SaveRegister(register), SendReply(node, Registered(register, now_us))]
 
     def _record_contact(self, member: Member, now_us: int) -> None:
         """Record when `member` was last seen. Only current cluster members are tracked, which bounds the table."""

@@ -6,6 +6,8 @@ the rule fails. See `es.testing.scripted_scenario` for the script syntax.
 
 from __future__ import annotations
 
+from es.testing.replacement_schedules import REPLACEMENT_SCHEDULES
+
 DIRECTED: dict[str, str] = {
     "late promise": """
 # A backup that has claimed the next epoch no longer renews the current primary's lease (R5, R7).
@@ -499,5 +501,6 @@ DIRECTED: dict[str, str] = {
 > cut a w
 > run 1500
 """,
+    **REPLACEMENT_SCHEDULES,
 }
 """Scripts, keyed by the name of the mutant that each one detects."""

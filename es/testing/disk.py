@@ -131,6 +131,11 @@ class SimulatedDisk:
         """Return whether the disk is idle and no write failure is scheduled."""
         return self.free_us <= now_us and not self.fails_next and now_us >= self.failing_until_us
 
+    def is_intact(self, now_us: int) -> bool:
+        """Return whether the disk has, and will keep, every write that it has reported as durable."""
+        is_lying = now_us < self._fake_fsync_until_us or bool(self._cached_writes)
+        return not (is_lying or self.rotten or self.refused or self.has_lost_writes)
+
     @property
     def unflushed_write_count(self) -> int:
         """The number of writes that a power loss could undo: those in flight and those falsely reported as durable."""

@@ -10,7 +10,7 @@ from es.replication.effects import Halt, RoleChanged
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.cluster import SimulatedNode
 from es.testing.fault_profile import DEFAULT
-from es.testing.faulty_cluster import FaultyCluster
+from es.testing.witness_replacement import ReplaceableWitnessCluster
 
 Transition = tuple[Role, str]
 """A role transition, identified by the previous role and the reason."""
@@ -54,7 +54,7 @@ _RELEASED_REASONS = {
 """The names of transitions are keys in the JSON output of `aulario sim`, so they keep their released wording."""
 
 
-class CoverageCluster(FaultyCluster):
+class CoverageCluster(ReplaceableWitnessCluster):
     """A simulated cluster that counts its nodes' role transitions."""
 
     def __init__(self, *arguments: Any) -> None:

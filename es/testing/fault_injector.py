@@ -56,7 +56,7 @@ class FaultInjector:
 
     Only faults that the design promises to survive are injected, so the last complete copy of the log is never
     destroyed. A disk is wiped only while the other node alone is in sync, corrupted only while the other node is in
-    sync, and lies only while the primary is alive to detect it.
+    sync, and lies only while the primary is alive to detect it. No disk is lost while a new witness needs it.
 
     Faults are numbered from 1. Each has its own random generator, so skipping one (`without`) does not change the kind
     or time of the others. The numbers of the faults that took effect are appended to `struck`.
@@ -212,7 +212,7 @@ class FaultInjector:
         out_of_sync_nodes = [
             name for name, node in cluster.nodes.items() if node.member not in cluster.register.in_sync
         ]
-        if not out_of_sync_nodes or cluster.nodes[out_of_sync_nodes[0]].replica is None:
+        if not out_of_sync_nodes or cluster.nodes[out_of_sync_nodes[0]].replica is None or cluster.is_replacing_witness:
             return None
         down_us = self._crash_and_restart(out_of_sync_nodes[0], self._random_downtime_us())
         cluster.wipe(out_of_sync_nodes[0])
@@ -416,7 +416,7 @@ class FaultInjector:
         """Return whether the other node is in sync and has an intact disk, and so holds the complete log."""
         other = self.cluster.nodes[PEER[name]]
         is_intact = not (other.disk.refused or other.disk.rotten or other.disk.has_lost_writes)
-        return is_intact and other.member in self.cluster.register.in_sync
+        return is_intact and other.member in self.cluster.register.in_sync and not self.cluster.is_replacing_witness
 
     def _fake_fsync_then_crash(self) -> int | None:
         """Make a backup's disk report cached writes as durable, then cut its power.
@@ -472,4 +472,5 @@ class FaultInjector:
             node.replica is not None and node.paused_until_us <= now_us and node.disk.is_healthy(now_us)
             for node in cluster.nodes.values()
         )
-        return are_nodes_healthy and cluster.is_in_sync() and not cluster.cuts and cluster.witness is not None
+        has_witness = cluster.witness is not None and not cluster.is_replacing_witness
+        return are_nodes_healthy and cluster.is_in_sync() and not cluster.cuts and has_witness

@@ -15,7 +15,16 @@ from es.machine import Decision, Event, Machine, ReadResult, UnknownEvent
 from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, ClientAnswer, SendAnswers
-from es.replication.messages import Beacon, CompareAndSwap, Frame, Granted, Message, Register, Registered
+from es.replication.messages import (
+    Beacon,
+    CompareAndSwap,
+    Frame,
+    Granted,
+    Message,
+    RebuildChallenge,
+    Register,
+    Registered,
+)
 from es.replication.metadata_keys import REGISTER
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
@@ -35,6 +44,7 @@ _SOURCE_OF: dict[type[Message], str] = {
     Frame: BATCHES,
     Beacon: BEACONS,
     Registered: FROM_WITNESS,
+    RebuildChallenge: FROM_WITNESS,
     Granted: FROM_WITNESS,
 }
 
@@ -125,7 +135,7 @@ class FaultyCluster(SimulatedCluster):
         self.is_witness_empty = False
         """Whether the witness's disk has no register. `register` is then the last one on its previous disk."""
         self._nodes_kept_down: set[str] = set()
-        self._is_healed = False
+        self.is_healed = False
         self._read_only_until_us: dict[str, int] = {}
         super().__init__(seed, lambda: (*machines(), ReadProbeMachine()), load, timing, faults, servers)
         self._original_on_answers = self.on_answers
@@ -154,6 +164,10 @@ class FaultyCluster(SimulatedCluster):
         """Crash a node and keep it down until `bring_back` or `heal` is called."""
         self.crash(name)
         self._nodes_kept_down.add(name)
+
+    @property
+    def has_node_kept_down(self) -> bool:
+        return bool(self._nodes_kept_down)
 
     def bring_back(self, name: str) -> None:
         """Restart a node that `crash_and_keep_down` has kept down."""
@@ -243,7 +257,7 @@ class FaultyCluster(SimulatedCluster):
             return
         self._end_process(node, node.disk.unflushed_write_count)
         self.add_trace_line(f"{node.name} ended")
-        self.call_later(0 if self._is_healed else down_us, self.restart, node.name)
+        self.call_later(0 if self.is_healed else down_us, self.restart, node.name)
 
     # -- freezing within a loop iteration
 
@@ -389,12 +403,20 @@ class FaultyCluster(SimulatedCluster):
             self._clock_of(WITNESS).reboot(self.now_us)
             now_us = self.clock(WITNESS).boot_us
             if self.is_witness_empty:
-                nonce = f"{self._witness_random.getrandbits(64):x}"
-                bootstrap = Bootstrap(CLUSTER_ID, self.nodes, next(iter(self.nodes)), nonce)
-                self.witness = Witness(None, self.timing, now_us, self.nodes, bootstrap)
+                self.witness = self._create_empty_witness(now_us)
             else:
                 self.witness = Witness(self.register, self.timing, now_us, self.nodes)
             self.add_trace_line("w restarted")
+
+    def _create_empty_witness(self, now_us: int) -> Witness:
+        nonce = f"{self._witness_random.getrandbits(64):x}"
+        bootstrap = Bootstrap(CLUSTER_ID, self.nodes, next(iter(self.nodes)), nonce)
+        return Witness(None, self.timing, now_us, self.nodes, bootstrap)
+
+    @property
+    def is_replacing_witness(self) -> bool:
+        """Whether a replacement witness has yet to rebuild its register (`es.testing.witness_replacement`)."""
+        return False
 
     def wipe_witness(self) -> None:
         """Replace the witness's disk with an empty one, as joining a machine does. The process must be down."""
@@ -464,12 +486,13 @@ class FaultyCluster(SimulatedCluster):
 
         Paused processes and hanging disks recover when their time is up.
         """
-        self.faults, self._is_healed = CALM, True
+        self.faults, self.is_healed = CALM, True
         self.cuts.clear()
         self._nodes_kept_down.clear()
         self._read_only_until_us.clear()
         self._witness_crash_downtime_us = None
-        if self.is_witness_empty and any(node.log.record(REGISTER) for node in self.nodes.values()):
+        has_history = any(node.log.record(REGISTER) for node in self.nodes.values())
+        if self.is_witness_empty and has_history and not self.is_replacing_witness:
             # An empty witness would wait for ever, so it gets its previous disk back.
             self.witness, self._pending_register_write, self.is_witness_empty = None, None, False
         self.restart_witness()

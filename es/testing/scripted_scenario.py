@@ -8,6 +8,8 @@
     > leave a               planned switchover; `end a` shuts the process down gracefully
     > wipe a                replace the disk with an empty one; the process must be down; also accepts `w`
     > restore a             like `wipe`, but the new disk holds the committed events, as after a restore
+    > replace w             start a new witness beside the old one; `replace w again` uses the same bundle again
+    > route a w1            a reaches the first witness that was replaced while it ran; `route a w`: the newest
     > pause a 800           SIGSTOP for 800 ms; also accepts `w`
     > freeze a 800 requests  SIGSTOP after the loop has read the clock, before it drains these sources
     > stall a 800           the next write takes 800 ms
@@ -20,7 +22,7 @@
     > forge Outdated b -> a 99  forge a message from b that epoch 99 has begun; `forge Beacon`: that b leads it
     > jump 3600000          move the wall clock forward by an hour
     > log a Credited        show the events of that type on a node's disk
-    > why a                 show why a node is not serving
+    > why a                 show why a node is not serving; `why w` shows the lost disks that it needs
     > await a 900           run until a serves; a liveness violation if that takes more than 900 ms
 
 Links are reliable and fast unless the script says otherwise, and all of the checker's invariants apply. After the last
@@ -41,7 +43,8 @@ from es.replication.timing import Timing
 from es.testing.cluster import CLUSTER_ID, SimulatedCluster, SimulatedNode
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from es.testing.fault_profile import CALM
-from es.testing.faulty_cluster import SOURCES, FaultyCluster
+from es.testing.faulty_cluster import SOURCES
+from es.testing.witness_replacement import ReplaceableWitnessCluster
 
 SEED = 1
 FOREVER_US = 1 << 50
@@ -153,7 +156,7 @@ class ScriptedClient:
         """Do nothing: the test checks the replies by comparing the trace with the expected one."""
 
 
-class ScriptedCluster(FaultyCluster):
+class ScriptedCluster(ReplaceableWitnessCluster):
     """A cluster without random faults that can hold back messages and traces the witness's refusals."""
 
     def __init__(self, vocabulary: ScriptVocabulary) -> None:
@@ -267,7 +270,10 @@ def _heal_and_check(cluster: ScriptedCluster) -> None:
     cluster.holding.clear()
     cluster.held.clear()
     cluster.heal()
-    cluster.run_until(cluster.is_settled, cluster.remaining_hang_us + REST_US, "equal logs after healing")
+    within_us = cluster.remaining_hang_us + REST_US
+    cluster.run_until(lambda: cluster.is_settled() or bool(cluster.lost_servers), within_us, "equal logs after healing")
+    if cluster.lost_servers:  # only a restore from a backup can help
+        return
     replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
     cluster.checker.on_end(cluster.logs(), replicas)
 
@@ -289,6 +295,8 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.run_until(lambda: node in cluster.serving_primaries(), int(ms) * 1_000, f"{node} serves")
         case ["log", node, type_]:
             cluster.show_log(node, type_)
+        case ["why", "w"]:
+            cluster.add_trace_line(f"w waits for the lost disks of: {', '.join(cluster.lost_servers) or 'nobody'}")
         case ["why", node]:
             cluster.show_blocked_reason(node)
         case ["jump", ms]:
@@ -311,6 +319,10 @@ def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
             cluster.restart_witness()
         case ["restart", node]:
             cluster.restart(node)
+        case ["replace", "w"]:
+            cluster.replace_witness()
+        case ["replace", "w", "again"]:
+            cluster.replace_witness(reuse_bundle=True)
         case ["leave", node]:
             cluster.start_switchover(node)
         case ["end", node]:
@@ -365,6 +377,10 @@ def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
                 ],
                 FOREVER_US,
             )
+        case ["route", node, "w"]:
+            cluster.routes.pop(node, None)
+        case ["route", node, witness]:
+            cluster.routes[node] = cluster.former_witnesses[int(witness.removeprefix("w")) - 1]
         case ["mend"]:
             cluster.cuts.clear()
         case ["hold", kind, sender, "->", receiver]:

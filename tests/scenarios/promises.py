@@ -150,5 +150,22 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^b refuses its disk: ", A_CONTINUES_ALONE, r"^client y: .* \(1 copy\)", r"^b wiped",
         r"^w register 5: primary a, in sync a, b", r"^a crashed", r"^client total: b says the total is 6",
     ),
+    "witness_replaced": (
+        r"^w replaced", r"^client x: .* \(2 copies\)", r"^> mend", r"^w register 6: primary a, in sync a, b",
+        r"^a crashed", r"^client total: b says the total is 5",
+    ),
+    "witness_bundle_used_twice": (
+        r"^cut a -> b", SILENCE, r"^client y: b says NOT_ACTIVE", r"^w replaced by one of generation 3",
+        r"^client x: .* \(2 copies\)",
+    ),
+    "old_witness_asked_to_shrink": (r"^> credit x", SILENCE, r"^a crashed", r"^client total: b says the total is 0"),
+    "old_witness_heard_again": (r"^> route b w1", SILENCE, r"^client x: b says NOT_ACTIVE", r"^client y: a says the"),
+    "old_epoch_in_a_beacon": (
+        r"^former w register 4: primary a, in sync a$", r"^a crashed", r"^w register 4: primary a, in sync a, b",
+        r"^client x: .* \(2 copies\)",
+    ),
+    "witness_and_only_copy_lost": (
+        r"^client x: .* \(1 copy\)", r"^b restarted", SILENCE, r"^w waits for the lost disks of: a$",
+    ),
 }  # fmt: skip
 """For each scenario, the lines that show, in order, the behavior that docs/internals/replication.md describes."""

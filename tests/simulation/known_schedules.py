@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, SeededSchedule
+from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSchedule
 
 FOUND_AT: dict[str, SeededSchedule | str] = {
     "self-promotion": SeededSchedule(LEDGER, 0),
@@ -59,6 +59,19 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "bootstrap without every server": "bootstrap without every server",
     "answer to an earlier challenge": "answer to an earlier challenge",
     "empty server in sync after a restore": "empty server in sync after a restore",
+    "answer to a lower generation": SeededSchedule(WITNESS, 23),
+    "answer to a second witness": SeededSchedule(WITNESS, 75),
+    "register of the old witness adopted": SeededSchedule(WITNESS, 13),
+    "answer to another witness counted": SeededSchedule(WITNESS, 3),
+    "rebuild without every server": SeededSchedule(WITNESS, 104),
+    "answer to an adopted generation": "answer to an adopted generation",
+    "answer before the challenge is stored": "answer before the challenge is stored",
+    "swap after answering": "swap after answering",
+    "swap before the register is stored": "swap before the register is stored",
+    "beacon of the old generation adopted": "beacon of the old generation adopted",
+    "rebuild without a lost disk": "rebuild without a lost disk",
+    "rebuild without a proposed member": "rebuild without a proposed member",
+    "rebuilt register with an author": "rebuilt register with an author",
     "outage never extended": SeededSchedule(FACULTIES, 1),
     "time of a deposed primary": "time of a deposed primary",
     "expiry not logged": SeededSchedule(ROOMS, 0),
@@ -142,5 +155,5 @@ REGRESSIONS: tuple[Regression, ...] = (
     ),
 )
 
-COVERING = (SeededSchedule(LEDGER, 429), SeededSchedule(LEDGER, 966), SeededSchedule(LEDGER, 1211))
+COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (8, 429, 966, 1211))
 """Together these schedules cover every role transition and every kind of fault."""

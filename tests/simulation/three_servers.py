@@ -14,8 +14,8 @@ from es.replication.effects import WITNESS
 from es.replication.timing import Timing
 from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
-from es.testing.faulty_cluster import FaultyCluster
 from es.testing.ledger_workload import LedgerLoad
+from es.testing.witness_replacement import ReplaceableWitnessCluster, WitnessReplacementLoad
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.prove.command import command, replay, start
 
@@ -28,10 +28,10 @@ WITHIN_US: Final = 10_000_000
 class Schedule:
     """One seed's cluster, its load and its faults."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, *, replaces_witness: bool = False) -> None:
         self._rng = random.Random(seed)
-        self._load = LedgerLoad(seed)
-        self.cluster = FaultyCluster(
+        self._load = WitnessReplacementLoad(seed) if replaces_witness else LedgerLoad(seed)
+        self.cluster = ReplaceableWitnessCluster(
             seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.randomized(seed), SERVERS
         )
         self._faults: Mapping[str, Callable[[str, int], None]] = {
@@ -53,8 +53,13 @@ class Schedule:
         cluster.run_for(FAULT_US_MAX)
         cluster.heal()
         cluster.run_until(
-            cluster.is_in_sync, cluster.remaining_hang_us + WITHIN_US, "one server leads, with all in sync"
+            lambda: (cluster.is_in_sync() and not cluster.is_witness_empty) or bool(cluster.lost_servers),
+            cluster.remaining_hang_us + WITHIN_US,
+            "one server leads, with all in sync",
         )
+        if cluster.lost_servers:  # a new witness needs a disk that was wiped, so it rightly stays empty
+            assert all(cluster.nodes[name].disk.replaced for name in cluster.lost_servers)
+            return
         load.stop()
         cluster.run_until(
             lambda: load.idle() and cluster.is_settled(), WITHIN_US, "all that was asked ends, equal logs"
@@ -96,12 +101,12 @@ class Schedule:
 
 
 def schedules(count: int, seed: int) -> RunSeriesSummary:
-    """Run `count` schedules, starting at `seed`."""
+    """Run `count` schedules, starting at `seed`. Those with odd seeds also replace the witness."""
     began_s = time.monotonic()
     failures = []
     for schedule_seed in range(seed, seed + count):
         try:
-            Schedule(schedule_seed).run()
+            Schedule(schedule_seed, replaces_witness=schedule_seed % 2 == 1).run()
         except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
             failures.append(
                 CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, schedule_seed))

@@ -19,6 +19,7 @@ from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
 from es.testing.mutants.log_matching import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
+from es.testing.mutants.witness_replacement import REPLACEMENT_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
 from projections.rooms.commands import Reserve
 from projections.rooms.decisions import corrections, reserve
@@ -167,6 +168,7 @@ MUTANTS: dict[str, Mutant] = (
     | SILENCE_MUTANTS
     | LEAVING_MUTANTS
     | BOOTSTRAP_MUTANTS
+    | REPLACEMENT_MUTANTS
     | ROOMS_MUTANTS
     | FACULTY_MUTANTS
 )

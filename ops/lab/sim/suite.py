@@ -18,6 +18,7 @@ from es.testing.fault_profile import FaultProfile
 from es.testing.ledger_workload import LedgerLoad
 from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import play
+from es.testing.witness_replacement import WitnessReplacementLoad
 from ops.lab.sim.chat_load import ChatLoad
 from ops.lab.sim.directory_load import DirectoryLoad
 from ops.lab.sim.end_to_end_load import EndToEndLoad
@@ -34,6 +35,7 @@ FACULTIES = "faculties"
 TERMS = "terms"
 DIRECTORY = "directory"
 CHAT = "chat"
+WITNESS = "witness"
 
 LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
     LEDGER: (lambda: (Ledger(),), LedgerLoad),
@@ -42,6 +44,7 @@ LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload
     TERMS: (lambda: (create_joined_rooms_machine(),), OperatorChangesLoad),
     DIRECTORY: (lambda: (create_small_state_machine(),), DirectoryLoad),
     CHAT: (lambda: (GroupRegistry(),), ChatLoad),
+    WITNESS: (lambda: (Ledger(),), WitnessReplacementLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""
 

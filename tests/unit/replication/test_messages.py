@@ -40,6 +40,8 @@ from es.replication.messages import (
     Mismatch,
     Outdated,
     Prevote,
+    RebuildAnswer,
+    RebuildChallenge,
     Register,
     Registered,
     RolledBack,
@@ -86,6 +88,8 @@ MESSAGES: st.SearchStrategy[Message] = st.one_of(
     st.builds(CompareAndSwap, NAMES, NUMBERS, MEMBERS, MEMBERS, SETS, st.text(max_size=LIFE_CHARS_MAX), NUMBERS),
     st.builds(Registered, REGISTERS, NUMBERS),
     st.builds(Challenge, NAMES, NAMES),
+    st.builds(RebuildChallenge, NAMES, NUMBERS, NAMES),
+    st.builds(RebuildAnswer, NAMES, NUMBERS, NAMES, MEMBERS, st.none() | REGISTERS, st.none() | REGISTERS),
     st.builds(Unregistered, NAMES, MEMBERS, NAMES, NUMBERS, NUMBERS),
 )
 JUNK = st.recursive(
