@@ -20,8 +20,9 @@ from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.data_node import PROPOSED, REGISTER
-from es.replication.messages import ENGINE, Member, Register, unpack_register
+from es.replication.messages import ENGINE, Member, RebuildChallenge, Register, pack, unpack_challenge, unpack_register
 from es.replication.messages import sorted_members as in_sync
+from es.replication.metadata_keys import CHALLENGE
 from es.replication.witness import (
     KnownRegisters,
     members_to_consult,
@@ -35,7 +36,10 @@ from nodes.replication import witness_state_file
 
 REGISTER_FILE = "register"
 BOOTSTRAP_FILE = "bootstrap"
-"""An empty file that allows a witness to start without a register, and to ask the servers for the first (R18)."""
+"""A file that allows a witness to start without a register, and to ask the servers for one.
+
+It is empty in a new cluster (R18), and has the challenge of a replacement witness (R19).
+"""
 KNOWN = "known"
 """The witness's subdirectory for membership records saved from servers on other machines, used to rebuild its own."""
 FIRST_EPOCH = 1
@@ -108,17 +112,34 @@ def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
     _ensure_empty_log(config, server)
 
 
-def initialise_witness(config: ClusterConfig) -> None:
+def initialise_witness(config: ClusterConfig, generation: int | None = None) -> None:
     """Create only the witness's directory, without a register; the servers may be on other machines.
 
     The witness creates the register once every server has answered that it never adopted one (replication rule R18).
-    Raises OSError.
+    With a `generation`, it replaces an earlier witness, and rebuilds the register from the servers' answers (R19).
+    Raises OSError or LogWriteFailed.
     """
     data = config.witness.data
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if not register_path(data).exists():
+    if register_path(data).exists():
+        return
+    if generation is None:
         (data / BOOTSTRAP_FILE).touch(mode=0o600)
         flush_directory(data)
+    else:
+        challenge = RebuildChallenge(config.cluster_id, generation, witness_id=secrets.token_hex(16))
+        witness_state_file.save(data / BOOTSTRAP_FILE, pack(challenge))
+
+
+def load_rebuild_challenge(config: ClusterConfig) -> RebuildChallenge | None:
+    """Return the challenge of a replacement witness, or None in a new cluster. Raises LogDamaged or WrongCluster."""
+    path = config.witness.data / BOOTSTRAP_FILE
+    record = witness_state_file.load(path) if path.stat().st_size else None
+    if record is None:
+        return None
+    challenge = unpack_challenge(record)
+    _check_cluster(path, challenge.cluster_id, config.cluster_id)
+    return challenge
 
 
 def may_bootstrap(witness_data: Path) -> bool:
@@ -224,7 +245,7 @@ def export_registers(server: ServerConfig, witness_data: Path) -> None:
         if path.exists():
             shutil.rmtree(path)
         copy = LmdbLog.create(path, log.identity)
-        records = ((name, log.record(name)) for name in (REGISTER, PROPOSED))
+        records = ((name, log.record(name)) for name in (REGISTER, PROPOSED, CHALLENGE))
         copy.write(LogWrite(records=[(name, record) for name, record in records if record is not None]))
         copy.close()
     finally:
@@ -247,7 +268,10 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
 
     Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer or OSError.
     """
-    local_knowledge = dict(entry for server in config.servers for entry in _register_copies_of(config, server))
+    copies = [entry for server in config.servers for entry in _register_copies_of(config, server)]
+    local_knowledge = {member: known for member, known, _ in copies}
+    # A server that has answered a replacement witness ignores every register of a lower generation (R19).
+    answered_generation = max((generation for _, _, generation in copies), default=0)
     absent = tuple(
         server.name for server in config.servers if server.name not in {member.node for member in local_knowledge}
     )
@@ -260,8 +284,10 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
         except LogDamaged:
             stored_register = None
         newest = newest_known_register(local_knowledge.values())
-        if stored_register is not None and (
-            newest is None or stored_register.epoch > newest.epoch or stored_register == newest
+        if (
+            stored_register is not None
+            and stored_register.witness_generation >= answered_generation
+            and (newest is None or stored_register.epoch > newest.epoch or stored_register == newest)
         ):
             _delete_exported_registers(config)
             return RegisterRebuildResult(False, absent)
@@ -277,6 +303,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             )
         registers = (stored_register, *(log_knowledge.register for log_knowledge in local_knowledge.values()))
         register = _register_from_copies([candidate for candidate in registers if candidate is not None])
+        register = register._replace(witness_generation=max(register.witness_generation, answered_generation + 1))
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
         witness_state_file.create(path, register.pack())
@@ -291,19 +318,20 @@ def _delete_exported_registers(config: ClusterConfig) -> None:
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
 
 
-def _register_copies_of(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
-    """Yield the server's identity and its copies of the membership record, if they are on this machine."""
+def _register_copies_of(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters, int]]:
+    """Yield the server's identity, its registers and the last generation it answered, if they are on this machine."""
     saved_path = config.witness.data / KNOWN / server.name
     try:
         log = LmdbLog.open(saved_path if saved_path.exists() else server.data)
     except LogMissing:
         return
     try:
-        identity, log_knowledge = log.identity, read_known_registers(log)
+        identity, challenge = log.identity, log.record(CHALLENGE)
+        member, known = read_known_registers(log)
     finally:
         log.close()
     _check_owner(config, server, identity)
-    yield log_knowledge
+    yield member, known, 0 if challenge is None else unpack_challenge(challenge).generation
 
 
 def _stored_register(config: ClusterConfig, path: Path) -> Register | None:

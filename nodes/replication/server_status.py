@@ -64,6 +64,8 @@ class ServerStatus:
             "commit": node.commit_seq,
             "in_sync": [member.node for member in register.in_sync] if register is not None else [],
             "primary": register.primary.node if register is not None else None,
+            "witness_generation": node.witness_generation,
+            "awaited_witness": node.awaited_witness,
             "lag": replica.lag_events,
             "waits_for": replica.blocked_reason(read_clock()),
             "clock_skew_s": None if skew_us is None else round(skew_us / 1e6, 3),

@@ -17,6 +17,7 @@ from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Halt
 from es.replication.messages import Checkpointed, Register, pack, unpack, unpack_register
+from es.replication.rebuild import Rebuild
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.digests import process_digests
@@ -27,7 +28,7 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication import witness_state_file
-from nodes.replication.datadir import BOOTSTRAP_FILE, may_bootstrap, register_path
+from nodes.replication.datadir import BOOTSTRAP_FILE, load_rebuild_challenge, may_bootstrap, register_path
 from nodes.replication.metrics import ignored_messages_metric
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from nodes.transport import authorization, sockets
@@ -41,7 +42,8 @@ from nodes.transport.reopen_on_key_change import reopen
 SHELL_WHYS: Final = ("malformed", PEER_GONE)
 
 MISSING: Final = (
-    "{} is missing: run `aulario witness --rebuild` to rebuild it from the servers, or `aulario init` for a new cluster"
+    "{} is missing: run `aulario witness --rebuild` to rebuild it from the servers, or `aulario init` for a new "
+    "cluster; if the servers are on other machines, run `aulario replace-machine witness` on one of them"
 )
 
 
@@ -54,11 +56,14 @@ class WitnessProcess(Collector):
         self._config = config
         self._path = register_path(config.witness.data)
         names = [server.name for server in config.servers]
-        if may_bootstrap(config.witness.data):
-            register, bootstrap = None, Bootstrap(config.cluster_id, names, config.preferred, secrets.token_hex(16))
+        register = bootstrap = rebuild = None
+        if not may_bootstrap(config.witness.data):
+            register = self._load_register()
+        elif (challenge := load_rebuild_challenge(config)) is not None:
+            rebuild = Rebuild(challenge, names)
         else:
-            register, bootstrap = self._load_register(), None
-        self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names, bootstrap)
+            bootstrap = Bootstrap(config.cluster_id, names, config.preferred, secrets.token_hex(16))
+        self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names, bootstrap, rebuild)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
         self.undelivered = 0
         self._loop = loop
@@ -157,10 +162,18 @@ class WitnessProcess(Collector):
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
-        register, bootstrap = self.core.register, self.core.bootstrap
-        waiting = None
+        register, bootstrap, rebuild = self.core.register, self.core.bootstrap, self.core.rebuild
+        waiting: dict[str, Any] | None = None
         if register is None and bootstrap is not None:
             waiting = {"missing": bootstrap.missing_servers, "registered": sorted(bootstrap.registered)}
+        elif register is None and rebuild is not None:
+            waiting = {
+                "missing": rebuild.missing_servers,
+                "registered": [],
+                "generation": rebuild.challenge.generation,
+                "witness_id": rebuild.challenge.witness_id,
+                "lost": rebuild.lost_servers,
+            }
         return {
             "kind": "witness",
             "pid": os.getpid(),

@@ -17,6 +17,7 @@ from es.errors import LogDamaged, LogError, LogWriteFailed
 from es.file_descriptors import open_with_spare_descriptor
 
 RECORD_BYTES_MAX = 64 << 10
+SPARE_FILE = "register.new"
 
 
 def load(path: Path) -> bytes | None:
@@ -42,7 +43,7 @@ def create(path: Path, record: bytes) -> None:
 
 def save(path: Path, record: bytes) -> None:
     """Replace the membership record durably. Raises LogWriteFailed, leaving the previous one valid."""
-    spare, previous = path.with_suffix(".new"), path.with_suffix(".old")
+    spare, previous = path.with_name(SPARE_FILE), path.with_suffix(".old")
     try:
         _overwrite(spare, sha256(record).digest() + record)
         previous.unlink(missing_ok=True)  # left by a crash

@@ -27,6 +27,8 @@ from es.replication.messages import (
     Mismatch,
     Outdated,
     Prevote,
+    RebuildAnswer,
+    RebuildChallenge,
     Registered,
     RolledBack,
     StateDigest,
@@ -51,14 +53,14 @@ BETWEEN_NODES: Final[Table] = {
     BATCHES: {"server": NOTHING},
     BEACONS: {"server": NOTHING},
     REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, Outdated, Checkpointed, StateDigest)},
-    WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed, Unregistered)},
+    WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed, Unregistered, RebuildAnswer)},
 }
 
 BACK: Final[Mapping[str, Verbs]] = {
     BATCHES: (Frame,),
     BEACONS: (Beacon,),
     REPAIR: (Batches, Mismatch, RolledBack, Leaving),
-    WITNESS: (Registered, Granted, Checkpointed, Challenge),
+    WITNESS: (Registered, Granted, Checkpointed, Challenge, RebuildChallenge),
 }
 """The message types that a listener may send to a connected server, by socket name."""
 

@@ -1,4 +1,4 @@
-"""`aulario replace-machine` and `accept-machine`: give a server's new machine its own keys, and revoke the old ones.
+"""`aulario replace-machine` and `accept-machine`: give a new machine its own keys, and revoke the old ones.
 
 The keys file has the format of a bundle. It holds `replacement.json` and the new public keys, and no secret.
 """
@@ -23,7 +23,7 @@ from ops.cluster.grants.commands import open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.store import COMPROMISED
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
-from ops.cluster.status_polling import connected_processes, fetch_cluster_status, process_label
+from ops.cluster.status_polling import connected_processes, fetch_cluster_status, fetch_status, process_label
 from ops.config.application_lookup import principal_kinds
 from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host
@@ -51,20 +51,23 @@ class Replacement(msgspec.Struct):
 @directory_option
 @click.option("--compromised", is_flag=True, help="Also revoke the links, tokens and feeds created on that machine.")
 def replace_machine(name: str, directory: Path, compromised: bool) -> None:
-    """Write NAME.bundle for a machine that replaces that of server NAME, at the same address.
+    """Write NAME.bundle for a machine that replaces NAME (a, b, … or witness), at the same address.
 
     Run this on a surviving server's machine; the cluster keeps serving. The bundle has new keys, and the old machine's
     keys are revoked here. To do the same on each other machine, pass NAME.keys to aulario accept-machine.
+    To replace the witness's machine, every server must be running.
 
     \b
-    Example:
+    Examples:
       aulario replace-machine b --dir cluster
+      aulario replace-machine witness --dir cluster
     """
     directory = directory.absolute()
     config = load_next_start_config(directory)
     machine = find_machine(config, name)
     local_logs = local_log_directories(config)
     _check_replaceable(config, machine, compromised=compromised)
+    generation = _next_witness_generation(config) if machine.has_witness else None
     program_ids = read_program_ids(local_logs[0]) if machine.faculties else {}
     unrecorded_keys = _find_unrecorded_keys(config)
     also_revoke = []
@@ -81,6 +84,8 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         revoked = [key.fingerprint for key in replace_machine_keys(keys, name, new_keys, also_revoke)]
         copy_settings(config, directory, machine, contents / bundle.CLUSTER)
         add_program_ids(contents, machine, program_ids)
+        if generation is not None:
+            (contents / bundle.GENERATION).write_text(f"{generation}\n", encoding="utf-8")
         bundle.pack_bundle(contents, bundle_path)
 
         for key in new_keys:
@@ -168,11 +173,16 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
             f"machine {machine.name} also has the witness, whose rebuild needs that server's data; {restore_advice}",
             REFUSED,
         )
+
+    status = fetch_cluster_status(config)
+    connected = connected_processes(status)  # its HTTP port may be closed to this machine
+    running_error = f"machine {machine.name} is still running; stop it first, or pass --compromised"
     if machine.has_witness:
-        raise CommandExit("replacing the witness needs a planned outage; see aulario replace-witness --help", REFUSED)
+        if (status["witness"]["alive"] or "witness" in connected) and not compromised:
+            raise CommandExit(running_error, REFUSED)
+        return
 
     names = {server.name for server in machine.servers}
-    status = fetch_cluster_status(config)
     in_sync = status.get("witness", {}).get("in_sync")
     if in_sync and set(in_sync) <= names:
         raise CommandExit(
@@ -180,18 +190,45 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
             f"repair it, or, to accept their loss, {restore_advice}",
             REFUSED,
         )
-    connected = connected_processes(status)  # its HTTP port may be closed to this machine
     servers = [server for server in status["servers"] if server["name"] in names]
     if not any(server["alive"] or process_label(server) in connected for server in servers):
         return
     if not compromised:
-        raise CommandExit(f"machine {machine.name} is still running; stop it first, or pass --compromised", REFUSED)
+        raise CommandExit(running_error, REFUSED)
     # A primary whose keys are revoked here would remove this server from the in-sync set and so prevent a failover.
     if not any(server["active"] for server in status["servers"] if server not in servers):
         raise CommandExit(
             f"machine {machine.name} may still be the primary; switch it off, or run `aulario switchover` there",
             REFUSED,
         )
+
+
+def _next_witness_generation(config: ClusterConfig) -> int:
+    """Return a generation above any that a server knows. Raise CommandExit if the witness cannot be replaced now."""
+    statuses = []
+    for server in config.servers:
+        status = fetch_status(server.http) or {}
+        if (status.get("cluster_id"), status.get("name")) != (config.cluster_id, server.name):
+            raise CommandExit(
+                f"could not get the status of server {server.name} at {server.http}; start it, or if it is lost, "
+                "see `aulario status`; if that port is closed to this machine, see `aulario replace-witness --help`",
+                REFUSED,
+            )
+        if "witness_generation" not in status:
+            raise CommandExit(
+                f"server {server.name} runs an earlier release, which cannot answer a new witness; "
+                "upgrade it, or see `aulario replace-witness --help`",
+                REFUSED,
+            )
+        statuses.append(status)
+
+    in_sync = max(statuses, key=lambda status: status["epoch"])["in_sync"]
+    if not in_sync:
+        raise CommandExit("the cluster has never started; join the witness with its original bundle", REFUSED)
+    # The new faculties take their program ids from this machine's log, and must not give a used id to another program.
+    if not any(config.server(name).data.exists() for name in in_sync):
+        raise CommandExit(f"this machine's server is not in sync; run this command on machine {in_sync[0]}", REFUSED)
+    return 1 + max(int(status["witness_generation"]) for status in statuses)
 
 
 def _find_unrecorded_keys(config: ClusterConfig) -> list[PublicKeys]:

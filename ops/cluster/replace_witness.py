@@ -31,9 +31,14 @@ from ops.terminal.wrapping import echo
 def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     """Create NEW, the cluster directory for a machine that replaces the lost witness and faculty machine.
 
+    This needs an outage, so prefer aulario replace-machine witness.
+
     Stop all servers first. Run this on each server's machine in turn, copying NEW from one to the next and finally to
     the new machine. The first run creates new keys for the lost machine's processes, and every run allows them.
     The faculties keep the program ids that are in the log.
+
+    Run aulario witness --rebuild on the new machine before you start any server. Then delete the other copies of NEW,
+    whose records are outdated as soon as a server starts.
 
     \b
     Example:

@@ -49,7 +49,9 @@ def commands_in(page: str, heading: str) -> list[Command]:
 
 
 def replacement_of(lost: str, survivor: str) -> list[Command]:
-    """Return the guide's commands, in which `b` is lost and `a` survives, for another server."""
+    """Return the guide's commands, in which `b` is lost and `a` survives, for another machine."""
+    if lost == "witness":
+        return commands_in("install.md", "Replace the witness's machine")
     commands = []
     for machine, text in commands_in("install.md", "Replace a server's machine"):
         text = re.sub(r"\bb\b", lost, text).replace(ADDRESSES["b"], ADDRESSES[lost])

@@ -8,12 +8,7 @@ import subprocess
 import sys
 import time
 import tomllib
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
-from http.client import HTTPException
-from itertools import count
 from pathlib import Path
-from threading import Event
 
 import pytest
 import zmq
@@ -23,6 +18,7 @@ from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import principal
 from nodes.keys.secret_keys import load_secret
 from tests.links.machines import ADDRESSES, commands_in, machines_in, replacement_of
+from tests.links.replacement_load import replace_under_load, wait_until_disconnected
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
 from tests.web.client import Client
 
@@ -30,6 +26,7 @@ SITE = "http://127.0.0.1:9680"
 INSTALL = commands_in("install.md", "Create the cluster")
 NATS_SERVER = Path(sys.executable).with_name("nats-server")
 REPLACE_B = commands_in("install.md", "Replace a server's machine")
+REPLACE_WITNESS = commands_in("install.md", "Replace the witness's machine")
 
 
 @pytest.fixture
@@ -50,10 +47,14 @@ def wait_for_programs(machines, machine, programs):
     wait_for(lambda: set(programs) <= programs_on(machines, machine), f"the bookings in the log of {machine}")
 
 
-def replace_witness(machines):
+def replace_witness_in_an_outage(machines):
     machines.stop("a")
     machines.stop("b")
-    machines.follow(commands_in("install.md", "Replace the witness's machine"))
+    machines.run("a", "aulario replace-witness new")
+    machines.run("a", "scp -rp new 10.0.0.12:")
+    machines.run("b", "aulario replace-witness new")
+    machines.run("b", "scp -rp new 10.0.0.13:cluster")
+    machines.run("witness", "aulario witness --rebuild")
     machines.stop("witness")
     for name in ("witness", "a", "b"):
         machines.run(name, "aulario up")
@@ -95,41 +96,6 @@ class Grants:
         wait_for(lambda: self.accepted_by(machine) == {"session", "token", "feed"}, f"the grants on {machine}")
 
 
-@contextmanager
-def load_through(machines, machine, token, confirmed):
-    """Book rooms through a machine's API during the block, and add the programs whose booking was confirmed."""
-    done = Event()
-    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-
-    def send():
-        with machines.on(machine):
-            for number in count():
-                name = f"Course-{machine}-{number}"
-                day, hour = ("TU", "WE", "TH", "FR")[number % 4], 8 + number // 4 % 12
-                hours = f"{day} {hour:02}:00-{hour:02}:50"
-                body = json.dumps({"program": name, "hours": [hours]}).encode()
-                with suppress(OSError, HTTPException):
-                    response = Client(SITE).request("PUT", f"/api/faculties/1/requests/{name}", body, headers)
-                    if response.status < 300 and json.loads(response.text)["status"] == "ACCEPTED":
-                        confirmed.append(name)
-                if done.wait(0.1):
-                    return
-
-    def wait_for_more():
-        before = len(confirmed)
-        wait_for(lambda: len(confirmed) > before + 2 or (sender.done() and sender.result()), "confirmed bookings")
-
-    with ThreadPoolExecutor(1) as pool:
-        sender = pool.submit(send)
-        try:
-            wait_for_more()
-            yield wait_for_more
-            wait_for_more()
-        finally:
-            done.set()
-    sender.result()
-
-
 def is_admitted(keys, owner, endpoint, listener_keys):
     """Return whether a listener completes the handshake with the secret key of `owner` in the directory `keys`."""
     secret = load_secret(keys, principal(owner))
@@ -167,7 +133,8 @@ def assert_only_new_keys_are_admitted(machines, machine, old_home, survivor):
 def test_the_guides_need_few_commands_and_no_edited_file():
     assert len(INSTALL) <= 10
     assert len(REPLACE_B) <= 6
-    assert {command.text.split()[0] for command in (*INSTALL, *REPLACE_B)} == {"aulario", "scp"}
+    assert len(REPLACE_WITNESS) <= 6
+    assert {command.text.split()[0] for command in (*INSTALL, *REPLACE_B, *REPLACE_WITNESS)} == {"aulario", "scp"}
     readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
     assert all(f"\n{command.text}" in readme for command in INSTALL[:5])
 
@@ -175,19 +142,12 @@ def test_the_guides_need_few_commands_and_no_edited_file():
 def test_every_machine_is_replaced_in_turn_and_nothing_is_lost(machines):
     machines.install()
     grants, confirmed = Grants(machines), []
+    grants.wait_until_accepted("b")
 
-    for lost, survivor in (("a", "b"), ("b", "a")):
-        grants.wait_until_accepted(survivor)
-        with load_through(machines, survivor, grants.token, confirmed) as wait_for_more_bookings:
-            old_home = machines.destroy(lost)
-            wait_for_more_bookings()
-            machines.follow(replacement_of(lost, survivor))
-            machines.wait_until_ready()
-        assert_only_new_keys_are_admitted(machines, lost, old_home, survivor)
-
-    old_home = machines.destroy("witness")
-    replace_witness(machines)
-    assert_only_new_keys_are_admitted(machines, "witness", old_home, "a")
+    for lost in ("a", "witness", "b"):  # b's failure shows that the new witness allows a failover
+        replacement = replace_under_load(machines, lost, grants.token)
+        confirmed += replacement.confirmed
+        assert_only_new_keys_are_admitted(machines, lost, replacement.old_home, "b" if lost == "a" else "a")
 
     book(machines, "b", "Algebra", "Sa 8-10")
     for name in ("a", "b"):
@@ -255,7 +215,37 @@ def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(m
     assert machines.status()["witness"]["primary"] is None
 
     machines.destroy("witness")
-    replace_witness(machines)
+    replace_witness_in_an_outage(machines)
+    wait_for_programs(machines, "b", ["Algebra", "Biology"])
+
+
+def test_a_running_witness_is_replaced_and_its_bundle_works_only_once(machines):
+    machines.install()
+    book(machines, "a", "Algebra")
+    assert "is still running" in machines.attempt("a", "aulario replace-machine witness").stderr
+    machines.run("a", "aulario replace-machine witness --compromised")
+    machines.destroy("witness")
+    machines.follow([command for command in REPLACE_WITNESS[1:] if command.machine != "b"])
+
+    def wait_until_only_b_is_missing():
+        wait_for(lambda: (machines.status()["witness"]["bootstrap"] or {}).get("missing") == ["b"], "a's answer")
+
+    wait_until_only_b_is_missing()  # b has not accepted the new key
+    machines.stop("witness")
+    machines.run("witness", "aulario up")
+    wait_until_only_b_is_missing()  # a answers again, because the witness has kept its id
+
+    # Now a and b answer different copies of the bundle.
+    machines.destroy("witness")
+    machines.follow(REPLACE_WITNESS[1:])
+    wait_for(lambda: (machines.status()["witness"]["bootstrap"] or {}).get("missing") == ["a"], "b's answer")
+    book(machines, "a", "Biology")
+    assert machines.status()["witness"]["primary"] is None
+
+    machines.destroy("witness")
+    wait_until_disconnected(machines, "witness")
+    machines.follow(REPLACE_WITNESS)
+    machines.wait_until_ready()
     wait_for_programs(machines, "b", ["Algebra", "Biology"])
 
 

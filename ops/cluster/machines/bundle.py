@@ -6,6 +6,7 @@ A bundle is the line `aulario-bundle FORMAT SHA256`, followed by a ZIP archive t
     keys/         the cluster's public keys, and this machine's secret keys
     programs/ID   the program ids of a faculty that runs on this machine
     log/          after a restore, the backup's events; only in the bundle of the preferred server
+    generation    in the bundle of a replacement witness, the generation of its register (R19); needs format 2
 
 It never has a server's or the witness's data directory, so a bundle that is used twice cannot make an empty machine
 look like the original (replication rule R18).
@@ -23,9 +24,10 @@ from typing import IO, Final
 from es.durable_files import attach_path_to_errors
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 
-FORMAT: Final = 1
+FORMAT: Final = 2
 SUFFIX: Final = ".bundle"
 CLUSTER, KEYS, PROGRAMS, LOG = "cluster", "keys", "programs", "log"
+GENERATION: Final = "generation"
 
 _HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
 _HEADER_BYTES_MAX: Final = 100
@@ -33,13 +35,15 @@ _HEADER_BYTES_MAX: Final = 100
 
 def pack_bundle(contents: Path, path: Path) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
+    # Earlier releases read only format 1. They would ignore a generation, and start a witness that stays empty.
+    bundle_format = 2 if (contents / GENERATION).exists() else 1
     partial = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
         with (
             attach_path_to_errors(path),
             open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file,
         ):
-            archive_offset = file.write(_bundle_header("0" * 64))
+            archive_offset = file.write(_bundle_header(bundle_format, "0" * 64))
             with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
                 for member in sorted(contents.rglob("*")):
                     if member.is_file():
@@ -47,7 +51,7 @@ def pack_bundle(contents: Path, path: Path) -> None:
             file.seek(archive_offset)
             checksum = _checksum_of_remaining_bytes(file)
             file.seek(0)
-            file.write(_bundle_header(checksum))
+            file.write(_bundle_header(bundle_format, checksum))
             file.flush()
             os.fsync(file.fileno())
         partial.replace(path)
@@ -62,7 +66,7 @@ def unpack_bundle(path: Path, contents: Path) -> None:
         if header is None:
             remedy = "copy the file that `aulario init`, `restore` or `replace-machine` wrote"
             raise CommandExit(f"{path} is not a bundle, or its beginning is damaged; {remedy}", INTEGRITY)
-        if int(header[1]) != FORMAT:
+        if int(header[1]) > FORMAT:
             raise CommandExit(f"{path} was written by a newer version; install that version on this machine", USAGE)
         if _checksum_of_remaining_bytes(file) != header[2].decode():
             raise CommandExit(f"{path} is damaged or incomplete: its checksum does not match; copy it again", INTEGRITY)
@@ -72,8 +76,8 @@ def unpack_bundle(path: Path, contents: Path) -> None:
         member.chmod(0o700 if member.is_dir() else 0o600)
 
 
-def _bundle_header(checksum: str) -> bytes:
-    return f"aulario-bundle {FORMAT} {checksum}\n".encode()
+def _bundle_header(bundle_format: int, checksum: str) -> bytes:
+    return f"aulario-bundle {bundle_format} {checksum}\n".encode()
 
 
 def _checksum_of_remaining_bytes(file: IO[bytes]) -> str:

@@ -124,7 +124,8 @@ def _install_bundle(contents: Path, config: ClusterConfig, machine: Machine, dir
         else:
             initialise_server(config, server)
     if machine.has_witness:
-        initialise_witness(config)
+        generation = contents / bundle.GENERATION
+        initialise_witness(config, int(generation.read_bytes()) if generation.exists() else None)
     for faculty in machine.faculties:
         create_program_registry(faculty.data, json.loads((contents / bundle.PROGRAMS / str(faculty.id)).read_bytes()))
     _copy_durably(settings, config_path(directory))

@@ -95,6 +95,19 @@ def test_witness_rebuild_keeps_an_up_to_date_register(cluster: StoppedCluster) -
     assert cluster.stored_register() == newer_register, "the witness may know more than any server"
 
 
+@pytest.mark.parametrize("is_exported", [False, True])
+def test_r19_witness_rebuild_exceeds_the_generation_that_a_server_answered(cluster, is_exported):
+    log = LmdbLog.open(cluster.config.server("b").data)
+    log.write(LogWrite(records=[("challenge", b"\x94\xb1rebuild-challenge\xa1c\x05\xa2w1")]))  # as first stored
+    log.close()
+    if is_exported:
+        export_registers(cluster.config.server("b"), cluster.config.witness.data)
+        cluster.lose_data("b")
+    assert rebuild_witness(cluster.config).is_anew, "b would ignore the witness's intact register"
+    assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 6)
+    assert not rebuild_witness(cluster.config).is_anew
+
+
 def test_witness_rebuild_uses_a_saved_server_register_only_once(cluster: StoppedCluster) -> None:
     export_registers(cluster.config.server("a"), cluster.config.witness.data)
     assert rebuild_witness(cluster.config) == (False, ())

@@ -1,16 +1,20 @@
 """Bundles, and the commands that write and read them. No cluster runs; loopback addresses stand for the machines."""
 
 import shutil
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
 from es.log.lmdb_log import LmdbLog
+from nodes.config.cluster import http_address
 from nodes.keys.allow_list import AllowList
 from nodes.keys.secret_keys import stored_secrets
+from nodes.process.exporter import HttpExporter, build_registry
+from nodes.replication.datadir import load_rebuild_challenge
 from nodes.rooms.principals import KINDS
 from ops.config.directory import load_next_start_config
+from ops.lab.scratch_directory import find_free_base_port
 from tests.unit.ops.command import aulario
 
 A, B, WITNESS = (f"--machine={name}=127.0.0.{number}" for name, number in (("a", 11), ("b", 12), ("witness", 13)))
@@ -101,7 +105,7 @@ def test_init_on_a_joined_machine_creates_nothing_of_other_machines(home, name):
         (lambda data: data[:-1], "is damaged or incomplete"),
         (lambda data: data[:500] + bytes([data[500] ^ 1]) + data[501:], "is damaged or incomplete"),
         (lambda data: b"", "is not a bundle"),
-        (lambda data: data.replace(b"aulario-bundle 1", b"aulario-bundle 2"), "newer version"),
+        (lambda data: data.replace(b"aulario-bundle 1", b"aulario-bundle 9"), "newer version"),
     ],
 )
 def test_a_damaged_bundle_is_refused(home, damage, message):
@@ -132,6 +136,15 @@ def test_a_bundle_in_format_1_can_be_joined(tmp_path):
     run(tmp_path, "join", FORMAT_1)
     assert secrets_in(tmp_path / "cluster").keys() == {"witness", "faculty:1", "program:1/*"}
     assert (tmp_path / "cluster/faculty-1/programs.json").exists()
+
+
+def test_a_bundle_in_format_2_gives_each_witness_the_generation_and_its_own_id(tmp_path):
+    challenges = []
+    for name in ("first", "second"):
+        run(tmp_path, "join", FORMAT_1.with_name("format-2.bundle"), "--dir", name)
+        challenges.append(load_rebuild_challenge(load_next_start_config(tmp_path / name)))
+    assert [challenge.generation for challenge in challenges] == [2, 2]
+    assert challenges[0].witness_id != challenges[1].witness_id
 
 
 @pytest.mark.parametrize(
@@ -201,13 +214,33 @@ def test_only_the_latest_keys_file_is_accepted(home):
     ("name", "directory", "message"),
     [
         ("a", "a", "this is machine a"),
-        ("witness", "a", "aulario replace-witness"),
+        ("witness", "a", "could not get the status of server a"),
         ("d", "a", "there is no machine 'd'"),
         ("b", "witness", "run this command on a server"),
     ],
 )
 def test_an_impossible_replacement_is_refused(home, name, directory, message):
     assert_refused(home, ["replace-machine", name, "--dir", directory], message)
+
+
+@pytest.mark.parametrize(
+    ("fields", "message"),
+    [
+        ({"epoch": 3, "in_sync": ["a", "b"]}, "server a runs an earlier release"),
+        ({"epoch": 0, "in_sync": [], "witness_generation": 0}, "has never started"),
+        ({"epoch": 4, "in_sync": ["b"], "witness_generation": 1}, "run this command on machine b"),
+    ],
+)
+def test_the_witness_is_replaced_only_if_the_servers_can_answer(tmp_path, fields, message):
+    run(tmp_path, "init", A, B, WITNESS, "--faculties", 0, "--base-port", find_free_base_port())
+    run(tmp_path, "join", "a.bundle")
+    config = load_next_start_config(tmp_path / "cluster")
+    with ExitStack() as stack:
+        for server in config.servers:
+            status = {"kind": "server", "cluster_id": config.cluster_id, "name": server.name, **fields}
+            exporter = HttpExporter(*http_address(server.http), status=status.copy, registry=build_registry())
+            stack.callback(exporter.close)
+        assert_refused(tmp_path, ["replace-machine", "witness"], message)
 
 
 def test_losing_the_second_of_two_machines_calls_for_a_restore(tmp_path):
