@@ -17,7 +17,7 @@ FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hour
 
 
 def meeting_export_row(meeting: Meeting) -> Mapping[str, Any]:
-    """Return a class meeting as a table row with the keys in COLUMNS."""
+    """Return a class meeting as a table row with the keys in COLUMNS, and `display_name`."""
     is_all_week = meeting.day is None
     return {
         "day": None if meeting.day is None else DAYS[meeting.day],
@@ -30,6 +30,7 @@ def meeting_export_row(meeting: Meeting) -> Mapping[str, Any]:
         "seats": meeting.seats or None,
         "faculty": meeting.faculty,
         "weeks": ", ".join(week_texts(meeting.weeks)) or None,
+        "display_name": meeting.name,
     }
 
 

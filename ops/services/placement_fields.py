@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.requirements import section_name
 
 
 def times_json_fields(dated_times: DatedTimes) -> dict[str, Any]:
@@ -28,6 +29,13 @@ def non_empty_fields(**fields: Any) -> dict[str, Any]:
 def non_empty_columns(rows: Sequence[Mapping[str, Any]], optional_columns: Iterable[str]) -> list[str]:
     """Return those optional columns that have a value in any row."""
     return [name for name in optional_columns if any(row.get(name) for row in rows)]
+
+
+def with_displayed_name(row: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a row for a table for people, where a renamed booking has its new name instead of program and group."""
+    name = row.get("display_name")
+    is_renamed = name and name != section_name(row["program"], row["group"])
+    return {**row, "program": name, "group": None} if is_renamed else dict(row)
 
 
 def expand_detail_columns(rows: Iterable[dict[str, Any]]) -> list[str]:

@@ -23,8 +23,8 @@ from projections.rooms.queries.timetable import (
     Meeting,
     further_names,
     is_listed_under,
+    listed_names,
     meeting_dates,
-    programs_in,
 )
 
 APPENDED_COLUMNS = ("also", "dates")
@@ -49,7 +49,9 @@ def resolve_filters(
 ) -> TimetableFilters:
     """Return the registered spelling of each name, given the term's rooms. Raises UnknownName."""
     single_rooms = [room for room in rooms if not room.parts]
-    programs = [] if filters.program is None else [*history.programs.values(), *programs_in(history, term)]
+    programs = list(history.programs.values())
+    for requirements in history.distinct_requirements(term) if filters.program else ():
+        programs += sorted(listed_names(requirements.further_names))
     return TimetableFilters(
         _resolve_name("room", filters.room, [room.id for room in rooms]),
         _resolve_name("building", filters.building, [room.building for room in single_rooms]),
@@ -99,6 +101,7 @@ def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting,
         "faculty": history.faculties[section.faculty_id],
         "weeks": None,
         **non_empty_fields(also="; ".join(section.fit.also), details=section.details),
+        "display_name": section.name,
     }
 
 

@@ -13,7 +13,6 @@ from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.pending_decisions import names_of_row
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove, Schedule
 from projections.rooms.queries.room_uses import RoomUse
@@ -91,7 +90,7 @@ def room_use_in_words(
     dated_times = use.dated_times(calendar)
     if use.holder is None:
         return append_date_limits(translate("shortfall.closed_in", term=use.term), dated_times, translate)
-    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_times_in_words(dated_times, translate)}"
+    return f"{history.booking(use.holder.row).name} ({use.term}), {booked_times_in_words(dated_times, translate)}"
 
 
 def closure_in_words(closure: RoomClosure, translate: Translations) -> str:

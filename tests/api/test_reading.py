@@ -72,6 +72,7 @@ def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
             "group": "01",
             "faculty": api.cluster.config.faculty(1).name,
             "also": [],
+            "display_name": "Statics 01",
             "term": campus.term,
             "seats": 55,
         }

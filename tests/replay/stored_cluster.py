@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import tarfile
 from pathlib import Path
 from typing import NamedTuple
@@ -18,6 +19,11 @@ class StoredCluster(NamedTuple):
     export: str
     allocations: str
     answers: Path
+
+
+def without_display_names(json_lines: str) -> str:
+    """Remove the last field of each allocation, which was added after the output was recorded."""
+    return re.sub(r', "display_name": "[^"]+"}$', "}", json_lines, flags=re.MULTILINE)
 
 
 def unpacked(target: Path) -> StoredCluster:

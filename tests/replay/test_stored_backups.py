@@ -8,7 +8,7 @@ import pytest
 
 from ops.log.backup_directory import TIME
 from tests.api.feeds import find_feed, list_feeds
-from tests.replay.stored_cluster import unpacked
+from tests.replay.stored_cluster import unpacked, without_display_names
 from tests.unit.ops.command import aulario
 
 ARCHIVE = Path(__file__).with_name("backup-format-1.tar.xz")
@@ -36,7 +36,7 @@ def test_backup_without_calendar_feeds_is_restored_with_a_notice(backup, tmp_pat
     assert "has no calendar feeds or API tokens" in restored.stdout
     assert list_feeds(tmp_path / "new") == []
     allocations = aulario("allocations", tmp_path / "new/server-a", "--all", "-o", "json")
-    assert allocations.stdout == unpacked(tmp_path / "original").allocations
+    assert without_display_names(allocations.stdout) == unpacked(tmp_path / "original").allocations
 
 
 def test_time_in_format_1_is_shown_by_an_audit(backup):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.replay.stored_cluster import StoredCluster, unpacked
+from tests.replay.stored_cluster import StoredCluster, unpacked, without_display_names
 from tests.unit.ops.command import aulario
 
 
@@ -23,7 +23,8 @@ def test_stored_log_verifies_and_gives_the_recorded_output(stored_cluster: Store
     assert (verification.returncode, verification.stderr) == (0, "")
     assert (json.loads(verification.stdout)["events"], json.loads(verification.stdout)["unsigned_events"]) == (67, 0)
     assert aulario("log", "export", data_dir, "-o", "json").stdout == stored_cluster.export
-    assert aulario("allocations", data_dir, "--all", "-o", "json").stdout == stored_cluster.allocations
+    allocations = aulario("allocations", data_dir, "--all", "-o", "json")
+    assert without_display_names(allocations.stdout) == stored_cluster.allocations
 
 
 def test_stored_logs_match_the_receipts_that_clients_received(stored_cluster: StoredCluster) -> None:

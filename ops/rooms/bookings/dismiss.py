@@ -33,9 +33,8 @@ from ops.terminal.options import (
 from ops.terminal.output import JSON, TABLE, output_option, printable_text
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.meeting_times import hour_texts
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.pending_decisions import names_of_row, open_denials
+from projections.rooms.queries.pending_decisions import open_denials
 
 
 class _Denial(NamedTuple):
@@ -108,16 +107,15 @@ def dismiss(
 def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None) -> list[_Denial]:
     """Return the denied requests of open terms that `text` names, by section name or by transaction id."""
     open_terms = [name for name, term in history.terms.items() if term.closed_seq is None]
-    rows = [row for term in open_terms for row in open_denials(history, term)]
+    bookings = [history.booking(row) for term in open_terms for row in open_denials(history, term)]
     # A retry names the complete id, and must succeed even if the first attempt did.
-    rows += [row for row in history.rows_with_id(text) if row in history.dismissed]
+    bookings += [booking for booking in history.bookings_with_id(text) if booking.dismissed_seq]
     denials = []
-    for row in rows:
-        transaction_id, names = history.transaction_id(row), names_of_row(history, row)
+    for booking in bookings:
+        transaction_id = booking.transaction_id
         has_id = transaction_id == text or (may_be_abbreviated(text) and transaction_id.startswith(text.lower()))
-        has_name = fold_for_search(text) in map(fold_for_search, names)
-        owner, parameters = history.requester_of(row).faculty_id, history.parameters_of(row)
-        if (has_id or has_name) and faculty_id in (None, owner):
-            hours = ", ".join(hour_texts((parameters.fit or ANY).hours))
-            denials.append(_Denial(parameters.term, owner, transaction_id, names[0], hours))
+        has_name = fold_for_search(text) in map(fold_for_search, booking.registered_names)
+        if (has_id or has_name) and faculty_id in (None, booking.faculty_id):
+            hours = ", ".join(hour_texts(booking.requirements.hours))
+            denials.append(_Denial(booking.term.name, *booking.key, booking.name, hours))
     return denials

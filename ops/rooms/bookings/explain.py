@@ -133,15 +133,12 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
         notes = _describe_closures(history, room, today) + _describe_faculty_restriction(history, room)
         room_status = f"{printable_text(room)} {state}.{notes}"
     elif not lifecycles:
+        name = fold_for_search(search_text)
         lifecycles = [
             lifecycle
             for lifecycle in requests.search(program=search_text, limit=history.seq, today=today)
-            if fold_for_search(search_text)
-            in (fold_for_search(lifecycle.program), fold_for_search(lifecycle.asked_as or ""))
-            or is_listed_under(
-                fold_for_search(search_text),
-                [fold_for_search(name) for name in (lifecycle.fit.also if lifecycle.fit else ())],
-            )
+            if name in (fold_for_search(lifecycle.program), fold_for_search(lifecycle.asked_as or ""))
+            or is_listed_under(name, list(map(fold_for_search, lifecycle.requirements.further_names)))
         ]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
         lifecycles = lifecycles or sorted(
@@ -199,9 +196,8 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
             )
             description = f"{printable_text(lifecycle.display_label)} {times_text}"
         else:
-            description = (
-                f"{'is held for' if lifecycle.result == HELD else 'belongs to'} {printable_text(lifecycle.program)}"
-            )
+            verb = "is held for" if lifecycle.result == HELD else "belongs to"
+            description = f"{verb} {printable_text(lifecycle.requirements.name or lifecycle.program)}"
         descriptions.append(f"{description} in {printable_text(term_name)}" if names_terms else description)
     if len(term_of_booking) > SHOWN_MAX:
         descriptions.append(f"{len(term_of_booking) - SHOWN_MAX} more")
@@ -339,6 +335,7 @@ def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
         past=placement_fields(explanation.past, None), details=explanation.lifecycle.details
     )
     extra_fields |= non_empty_fields(people=explanation.people)
+    extra_fields["display_name"] = explanation.lifecycle.display_label
     other_requests = [
         {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others
     ]
@@ -361,7 +358,8 @@ def _to_json_value(value: Any) -> Any:
         return original | {"hours": [], "weeks": []} | later_fields
     if isinstance(value, BlockingRequest):
         times = {"hours": hour_texts(value.hours), "weeks": week_texts(weeks_in(value.hours))}
-        return {name: field for name, field in value._asdict().items() if field or name != "term"} | times
+        optional_fields = non_empty_fields(term=value.term, display_name=value.new_name)
+        return {"request": value.request, "program": value.program, "group": value.group} | times | optional_fields
     if hasattr(value, "_asdict"):
         return _record_to_dict(value)
     return [_to_json_value(item) for item in value] if isinstance(value, (list, tuple)) else value

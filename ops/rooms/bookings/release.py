@@ -150,10 +150,7 @@ def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOpti
             transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
         except CommandExit as error:
             return error  # raising it would look like a missing log
-        rows = (
-            row for row in history.rows_with_id(transaction_id) if history.requester_of(row).faculty_id == faculty_id
-        )
-        term = next((history.term_of(row) for row in rows), None)
+        term = next((booking.term.name for booking in history.bookings_with_id(transaction_id, faculty_id)), None)
         term, booking = current_booking(history, faculty_id, transaction_id) or (term, None)
         return _Transaction(transaction_id, term, booking, history.seq)
 

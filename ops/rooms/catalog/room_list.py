@@ -16,7 +16,12 @@ from ops.rooms.listings.closed_term_note import print_closed_term_note
 from ops.rooms.options.booking_times import parse_times_option
 from ops.rooms.options.default_term import default_term, find_config_for_log, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
-from ops.services.placement_fields import expand_detail_columns, non_empty_columns, non_empty_fields
+from ops.services.placement_fields import (
+    expand_detail_columns,
+    non_empty_columns,
+    non_empty_fields,
+    with_displayed_name,
+)
 from ops.terminal.listing import print_compact_table
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
@@ -35,7 +40,6 @@ from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import BookedTimes, bookings_of, limited_closures, weekly_order
-from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_search import has_feature, room_states
 from projections.rooms.queries.room_status import FREE, HELD, TAKEN, RoomState
 from projections.rooms.queries.room_uses import uses_in_other_terms
@@ -178,28 +182,21 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
     columns = [column for column in COLUMNS if column not in hidden]
     columns += [*non_empty_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
+        rows = list(map(with_displayed_name, rows))
         for row, fields in zip(rows, selected_rows, strict=True):
             # Parsed one by one, because the hours of different dates may overlap.
             row["hours"] = format_hours_compactly(
                 tuple(slot for text in fields["hours"] for slot in parse_meeting_times([text]))
             )
-        optional_columns = (
-            "dates",
-            "closed",
-            "other_terms",
-            "faculty",
-            "labels",
-            "kept_for",
-            "kind",
-            "building",
-            "also",
-            *detail_columns,
-        )
+        optional_columns = "dates", "closed", "other_terms", "faculty", "labels", "kept_for", "kind", "building", "also"
         print_compact_table(
-            rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional_columns
+            rows,
+            columns,
+            keep=("id", "program", "group", "hours", "dates", "closed"),
+            optional=(*optional_columns, *detail_columns),
         )
     else:
-        print_rows(rows, columns, output)
+        print_rows(rows, [*columns, "display_name"], output)
 
 
 def _room_bookings(room: Room, bookings: Mapping[str, Sequence[BookedTimes]], hours: Hours) -> Sequence[BookedTimes]:
@@ -225,22 +222,23 @@ def _room_row(state: RoomState) -> dict[str, Any]:
         "kept_for": tuple(map(str, room.kept_for)),
         "group": None,
         "hours": [],
+        "display_name": None,
     }
 
 
-def _occupant_fields(history: RequestHistory, booking: BookedTimes) -> dict[str, Any]:
-    lifecycle = RequestQuery(history).lifecycle_of(booking.request)
-    assert lifecycle is not None, "every booking belongs to a request"
+def _occupant_fields(history: RequestHistory, times: BookedTimes) -> dict[str, Any]:
+    booking = history.booking_by_number(times.request)
     return {
-        "faculty": lifecycle.faculty,
-        "program": lifecycle.program,
-        "transaction": lifecycle.transaction_id,
-        "group": lifecycle.group,
-        "hours": hour_texts(weekly_hours(booking.when)),
+        "faculty": booking.faculty,
+        "program": booking.program,
+        "transaction": booking.transaction_id,
+        "group": booking.requirements.group,
+        "hours": hour_texts(weekly_hours(times.when)),
+        "display_name": booking.name,
         **non_empty_fields(
-            also=lifecycle.fit and lifecycle.fit.also,
-            dates=date_limits_in_words(booking.when, get_translations("en")),
-            details=lifecycle.details,
+            also=booking.requirements.also,
+            dates=date_limits_in_words(times.when, get_translations("en")),
+            details=dict(booking.requirements.details),
         ),
     }
 

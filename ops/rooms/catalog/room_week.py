@@ -18,7 +18,12 @@ from ops.rooms.options.default_term import default_term, find_config_for_log, re
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
 from ops.services.calendars.calendar_sections import TermSections, find_feed_subject, select_sections
 from ops.services.export_rows import COLUMNS, ICS
-from ops.services.placement_fields import expand_detail_columns, non_empty_columns, non_empty_fields
+from ops.services.placement_fields import (
+    expand_detail_columns,
+    non_empty_columns,
+    non_empty_fields,
+    with_displayed_name,
+)
 from ops.services.timetable import (
     APPENDED_COLUMNS,
     TimetableFilters,
@@ -132,14 +137,14 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
     detail_columns = () if output == JSON else expand_detail_columns(rows)
     columns = [*fields, *non_empty_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
+        rows = [with_displayed_name(row) | {"day": row["day"] or "all week"} for row in rows]
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         visible_columns = [column for column in columns if column not in empty]
-        rows = [{**row, "day": row["day"] or "all week"} for row in rows]
         kept_columns = "day", "start", "end", "room", "program", "group", "dates"
         optional_columns = "seats", "faculty", "building", "also", *detail_columns
         print_compact_table(rows, visible_columns, keep=kept_columns, optional=optional_columns)
     else:
-        print_rows(rows, columns, output)
+        print_rows(rows, [*columns, "display_name"], output)
     for note in notes:
         echo(printable_text(note), err=output != TABLE)
 
@@ -256,7 +261,9 @@ def _day_meeting_rows(
         rooms = {room.id: room for room, bits in zip(catalog.rooms, catalog.bits, strict=True) if bits & mask}
         for meeting in PlacementQuery(history, term).meetings_on(day):
             section, program = meeting.section, filters.program
-            is_selected = program in (None, section.program) or is_listed_under(program or "", section.fit.also)
+            is_selected = program in (None, section.program) or is_listed_under(
+                program or "", section.fit.further_names
+            )
             if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
                 rows.append(dated_meeting_row(history, term, meeting, rooms.get(meeting.room or "")))
     if len(errors) == len(terms):

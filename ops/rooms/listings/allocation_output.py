@@ -29,7 +29,6 @@ from projections.rooms.domain.meeting_times import format_hours_compactly, parse
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
-from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 
 _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "person", "ended_by_person")
@@ -90,7 +89,9 @@ def print_allocations(
     allocations = list(allocation_filter.select_allocations(history, today))
     is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
     extra_fields = [
-        _date_and_detail_fields(history, allocation, output, today, is_room_history) | _person_fields(allocation)
+        _date_and_detail_fields(history, allocation, output, today, is_room_history)
+        | non_empty_fields(person=allocation.person, ended_by_person=allocation.ended_by_person)
+        | {"display_name": allocation.display_name}
         for allocation in allocations
     ]
     if output == TABLE:
@@ -104,7 +105,7 @@ def print_allocations(
         )
         _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details)
     else:
-        has_changes = has_skipped_changes or history.moves or history.versions
+        has_changes = has_skipped_changes or history.has_revisions
         fields = [name for name in FIELDS if has_changes or name not in CORRECTION_FIELDS]
         _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output)
     if not allocations:
@@ -123,7 +124,8 @@ def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], 
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
     extra_fields = [_dated_change_fields(history, change, output) for change in changes]
     for fields, change in zip(extra_fields, changes, strict=True):
-        fields |= non_empty_fields(changed_by_person=person_of_event(history, change.changed_seq))
+        fields |= non_empty_fields(changed_by_person=history.person(change.changed_seq))
+        fields["display_name"] = change.allocation.display_name
     if output == TABLE:
         _print_table(history, map(_change_row, changes), extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
@@ -152,7 +154,7 @@ def _print_with_extra_fields(
     records: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]], columns: Sequence[str], output: str
 ) -> None:
     detail_columns = () if output == JSON else expand_detail_columns(extra_fields)
-    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
+    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns, "display_name"]
     print_records(map(or_, records, extra_fields), columns, output)
 
 
@@ -189,7 +191,7 @@ def _date_and_detail_fields(
     if allocation.requirements is None and not allocation.placements and not allocation.ended:
         return {}
     fields = _descriptive_fields(allocation, output)
-    if allocation.ended and history.dated_releases:
+    if allocation.ended:
         past_placements = past_placements_of(history, allocation.request)
         past_placements = [
             placement for placement in past_placements if not is_one_room or allocation.has_room(placement.room)
@@ -208,10 +210,6 @@ def _date_and_detail_fields(
     dates = schedule_in_words(schedule, get_translations("en"))
     placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
     return fields | non_empty_fields(dates=dates, placements=placements)
-
-
-def _person_fields(allocation: Allocation) -> dict[str, Any]:
-    return non_empty_fields(person=allocation.person, ended_by_person=allocation.ended_by_person)
 
 
 def _has_dates(allocation: Allocation) -> bool:
@@ -266,13 +264,14 @@ def _format_hours_cell(*meetings: str) -> str:
 
 
 def _owner_cells(allocation: Allocation) -> dict[str, Any]:
+    new_name = (allocation.requirements or ANY).name
     return {
         "term": allocation.term,
         "faculty": f"{allocation.faculty_id} {allocation.faculty}".rstrip(),
-        "program": f"{allocation.program_id} {allocation.program}".rstrip(),
-        "program name": allocation.program,
+        "program": f"{allocation.program_id} {new_name or allocation.program}".rstrip(),
+        "program name": new_name or allocation.program,
         "asked as": allocation.asked_as,
-        "group": allocation.group,
+        "group": None if new_name else allocation.group,
         "hours": _format_hours_cell(*allocation.hours) if allocation.hours else None,
         "weeks": ", ".join(allocation.weeks) or None,
         "transaction": allocation.transaction_id,

@@ -26,7 +26,7 @@ from ops.text.translations import get_translations
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.meeting_times import format_hours_compactly, has_weeks_per_meeting
 from projections.rooms.domain.name_matching import SimilarNameIndex
-from projections.rooms.history.store import DENIED, RESULTS, RequestHistory
+from projections.rooms.history.store import DENIED, RequestHistory
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
 
@@ -117,7 +117,7 @@ def _schedule_cells(
     """Return each program's meeting times and rooms. If its sections meet at different times, count the times."""
     sections = defaultdict[_Program, list[PlacedSection]](list)
     for section in all_sections:
-        sections[_program_key(history, history.row_of(section.request))].append(section)
+        sections[_program_key(history, section.request)].append(section)
     cells = {}
     for program, program_sections in sections.items():
         times = {_format_times_cell(section) for section in program_sections}
@@ -140,23 +140,17 @@ def _rows_by_program(
     history: RequestHistory, term: str, sections: Sequence[PlacedSection], today: date
 ) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
-    term_requests = dict(history.wishes.parameters_of_term(term))
-    denied_code = RESULTS.index(DENIED)
-    for row, number in enumerate(history.wish):
-        if (request := term_requests.get(number)) is not None:
-            request_counts = Counter(
-                requests=1,
-                denied=int(history.result[row] == denied_code),
-                asked_classrooms=request.classrooms,
-                asked_labs=request.labs,
-            )
-            counts[_program_key(history, row)].update(request_counts)
+    for booking in history.bookings(term):
+        counts[booking.faculty_id, booking.program_id].update(
+            requests=1,
+            denied=int(booking.state == DENIED),
+            asked_classrooms=booking.parameters.classrooms,
+            asked_labs=booking.parameters.labs,
+        )
     if term in history.terms:
         labs = {room.id for room in history.terms[term].catalog.single_rooms if room.kind == LAB}
         for room, tenants in RoomStatusQuery(history).occupants_by_room(term, today=today).items():
-            for program in {
-                _program_key(history, history.row_of(tenant.request)) for tenant in tenants if not tenant.waits
-            }:
+            for program in {_program_key(history, tenant.request) for tenant in tenants if not tenant.waits}:
                 counts[program]["labs" if room in labs else "classrooms"] += 1
     names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
     for (faculty_id, _), name in history.programs.items():
@@ -179,7 +173,7 @@ def _extra_fields_by_program(
 ) -> Mapping[_Program, Mapping[str, str]]:
     cross_listed, dates = defaultdict[_Program, list[str]](list), defaultdict[_Program, list[str]](list)
     for section in sections:
-        program = _program_key(history, history.row_of(section.request))
+        program = _program_key(history, section.request)
         cross_listed[program] += section.fit.also
         if section.revisions and (
             section.unplaced or not all(placement.when.covers_all_times for placement in section.placements)
@@ -192,6 +186,6 @@ def _extra_fields_by_program(
     }
 
 
-def _program_key(history: RequestHistory, row: int | None) -> _Program:
-    assert row is not None, "every occupied room belongs to a request"
-    return history.requester_of(row)[:2]
+def _program_key(history: RequestHistory, number: int) -> _Program:
+    booking = history.booking_by_number(number)
+    return booking.faculty_id, booking.program_id

@@ -112,8 +112,9 @@ class AllocationFilter(NamedTuple):
         if self.program is None or self.program == str(allocation.program_id):
             return True
         wanted_name = fold_for_search(self.program)
-        is_cross_listed = any(f"{fold_for_search(name)} ".startswith(f"{wanted_name} ") for name in allocation.also)
-        return is_cross_listed or wanted_name in {
+        further_names = map(fold_for_search, (allocation.requirements or ANY).further_names)
+        is_listed = any(f"{name} ".startswith(f"{wanted_name} ") for name in further_names)
+        return is_listed or wanted_name in {
             fold_for_search(name) for name in (allocation.program, allocation.asked_as) if name
         }
 

@@ -222,6 +222,7 @@ def _allocation_json_fields(lifecycle: RequestLifecycle) -> dict[str, Any]:
         "program": lifecycle.program,
         "group": lifecycle.group or None,
         "rooms": list(lifecycle.rooms),
+        "display_name": lifecycle.display_label,
     }
 
 

@@ -8,6 +8,7 @@ from nodes.rooms.principals import Principal
 from ops.web.actions.commands import operator_principal
 from ops.web.authentication import SignedInUser
 from projections.rooms.events import Corrected
+from projections.rooms.history.booking import DISMISSED
 from projections.rooms.history.store import DENIED, RequestHistory
 from projections.rooms.queries.requests import RequestLifecycle
 
@@ -42,11 +43,7 @@ def principal_for_undo(person: SignedInUser | None, history: RequestHistory, seq
     note = history.event_summary(seq) if 0 < seq <= history.seq else None
     if note is None or note.type != Corrected.__name__:
         return None
-    faculty_ids = {
-        history.requester_of(row).faculty_id
-        for row, versions in history.versions.items()
-        if any(version.seq == seq for version in versions)
-    }
+    faculty_ids = {step.after.faculty_id for step in history.steps_at(seq) if step.kind != DISMISSED}
     if not faculty_ids and "dismissed" in dict(note.body):
         return None  # the log has no way to reverse a dismissal
     term = history.terms[dict(note.body)["term"]]
@@ -56,6 +53,6 @@ def principal_for_undo(person: SignedInUser | None, history: RequestHistory, seq
 
 def may_dismiss(person: SignedInUser | None, history: RequestHistory, lifecycle: RequestLifecycle) -> bool:
     """Return whether a request is a denial in an open term that the user may dismiss, and nobody has yet."""
-    is_pending = lifecycle.result == DENIED and history.row_count_until(lifecycle.number) - 1 not in history.dismissed
+    is_pending = lifecycle.result == DENIED and not history.booking_by_number(lifecycle.number).dismissed_seq
     is_open = is_pending and history.terms[lifecycle.term].closed_seq is None
     return is_open and principal_for_faculty(person, lifecycle.faculty_id) is not None

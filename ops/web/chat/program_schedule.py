@@ -179,7 +179,13 @@ def _meeting_lines(
     """Return one line per meeting time and section, listing all its rooms."""
 
     def sort_key(meeting: Meeting) -> tuple[int, int, str, int, str]:
-        return meeting.start, meeting.end, meeting.group, meeting.weeks, requirements_of(history, meeting).title
+        return (
+            meeting.start,
+            meeting.end,
+            meeting.new_name or meeting.group,
+            meeting.weeks,
+            requirements_of(history, meeting).title,
+        )
 
     lines = []
     for (start, end, group, weeks, title), same_line in groupby(sorted(meetings, key=sort_key), sort_key):
@@ -188,7 +194,7 @@ def _meeting_lines(
         if weeks:
             times = translate("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
         rooms = format_rooms_with_building([meeting.room for meeting in members])
-        section = group and translate("chat.rooms.group", group=group)
+        section = members[0].new_name or (group and translate("chat.rooms.group", group=group))
         lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, (section, title)))))
     return lines
 

@@ -34,9 +34,6 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import is_unsatisfiable, release_start_day
 from ops.web.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
-from projections.rooms.domain.effects import effect_between
-from projections.rooms.domain.requirements import ANY
-from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
@@ -217,7 +214,7 @@ class RoomAnnouncer:
             assert lifecycle is not None, "a corrected allocation must have a request"
             for room, destination, dated_times in revision.moves:
                 groups[lifecycle.program][room, destination, dates_in_words(dated_times, translate)].append(
-                    lifecycle.group
+                    lifecycle.requirements.name or lifecycle.group
                 )
             if revision.before.times != revision.after.times:
                 rescheduled[lifecycle.program] += self._describe_new_times(lifecycle, revision, translate)
@@ -261,10 +258,7 @@ class RoomAnnouncer:
                 when=booked_times_in_words(schedule.when, translate),
             )
             return
-        history = self._follower.history
-        row = history.row_of(revision.request)
-        assert row is not None, "a corrected allocation must have a request"
-        effect = effect_between(booking_at(history, row, revision.seq - 1), booking_at(history, row, revision.seq))
+        effect = self._follower.history.booking_by_number(revision.request).step_at(revision.seq).effect()
         for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
             rooms_by_times = defaultdict[str, list[str]](list)
             for room, dated_times in meetings:
@@ -288,7 +282,8 @@ class RoomAnnouncer:
 
 def _section_name_with_title(lifecycle: RequestLifecycle) -> str:
     """Return a section's name with its title. Anyone can join a group, so no other detail is announced."""
-    name, title = _section_names(lifecycle.program, [lifecycle.group]), (lifecycle.fit or ANY).title
+    name = lifecycle.requirements.name or _section_names(lifecycle.program, [lifecycle.group])
+    title = lifecycle.requirements.title
     return f"{name} ({title})" if title else name
 
 

@@ -304,9 +304,9 @@ class LogFollower:
 
     def _history_update_since(self, seq: int) -> HistoryUpdate:
         history = self.history
-        rows = history.rows_changed_after(seq)
-        terms = {history.term_of(row) for row in rows}
-        requests = {history.decided[row] for row in rows}
+        bookings = [history.booking(row) for row in history.rows_changed_after(seq)]
+        terms = {booking.term.name for booking in bookings}
+        requests = {booking.number for booking in bookings}
         has_term_event = False
         for event_seq in range(seq + 1, history.seq + 1):
             event = history.event_summary(event_seq)

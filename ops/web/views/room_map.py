@@ -205,8 +205,7 @@ class RoomMapBuilder:
         """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""
         if self.grid_extent(term) is not None:
             return False
-        requests = self._follower.history.wishes.parameters_of_term(term)
-        return any(not (request.fit and request.fit.hours) for _, request in requests)
+        return any(not requirements.hours for requirements in self._follower.history.distinct_requirements(term))
 
     def availability(self, term: str) -> Availability:
         """Return when a term's rooms are free. Those of a term that has not been opened always are."""
@@ -283,11 +282,9 @@ class RoomMapBuilder:
 
     def _is_shared(self, room: RoomState) -> bool:
         history = self._follower.history
-        row = history.row_of(room.request) if room.state == TAKEN and room.request is not None else None
-        if row is None:
+        if room.state != TAKEN or (booking := history.find_booking(room.request)) is None:
             return False
-        is_split = row in history.versions and schedule_of(history, history.decided[row]).is_split
-        return bool(history.hours(row)) or is_split
+        return bool(booking.hours or (booking.revision_seqs and schedule_of(history, booking.number).is_split))
 
     def _build_cells(self, rooms: Sequence[RoomState], closures: Mapping[str, RoomClosure]) -> Sequence[RoomCell]:
         owners = {number: self._occupying_program(number) for number in {room.request for room in rooms}}
@@ -297,11 +294,9 @@ class RoomMapBuilder:
         ]
 
     def _occupying_program(self, number: int | None) -> OccupyingProgram | None:
-        history = self._follower.history
-        row = None if number is None else history.row_of(number)
-        if row is None:
+        if (booking := self._follower.history.find_booking(number)) is None:
             return None
-        return OccupyingProgram(history.program_of(row), history.faculties[history.requester_of(row).faculty_id])
+        return OccupyingProgram(booking.requirements.name or booking.program, booking.faculty)
 
 
 class LabeledRoom(NamedTuple):

@@ -31,6 +31,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, allocation_
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.events import OVER_CAPACITY
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
 from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import (
@@ -42,7 +43,7 @@ from projections.rooms.policies.best_fit import (
     rooms_suitable_for,
 )
 from projections.rooms.queries.occupancy import Occupancy
-from projections.rooms.queries.room_uses import RoomUse, occupant_times
+from projections.rooms.queries.room_uses import RoomUse
 
 SHOWN_MAX: Final = 5
 
@@ -59,12 +60,13 @@ OTHERS_MAX: Final = 20
 LOOKED_AT_MAX: Final = 1_000
 
 
-@added_fields("term")
+@added_fields("term", later=[("new_name",)])
 class BlockingRequest(NamedTuple):
     """A request that occupied a room.
 
     `hours` holds its conflicting meetings, and is empty if it had the room all week. `term` is set if it belongs to
     another term; the weeks of `hours` are still those of the explained request's term.
+    `new_name` is its displayed name, if that was changed.
     """
 
     request: int
@@ -72,11 +74,12 @@ class BlockingRequest(NamedTuple):
     group: str
     hours: Hours
     term: str = ""
+    new_name: str = ""
 
     @property
     def display_label(self) -> str:
         """The section's display name, followed by its term if that is another."""
-        name = section_name(self.program, self.group)
+        name = self.new_name or section_name(self.program, self.group)
         return f"{name} ({self.term})" if self.term else name
 
 
@@ -111,7 +114,7 @@ def find_blocking_requests(
     wanted_times = requested_times(past.terms[wish.term].calendar_at(seq), requirements.times)
     for use in other_uses:
         if use.holder is not None:
-            blocker = _blocker_at(past, use.holder.row, spans_overlapping(use.times.spans, wanted_times))
+            blocker = _blocker_at(past.booking(use.holder.row), spans_overlapping(use.times.spans, wanted_times))
             for position in positions_in(use.rooms):
                 occupants[position].append(blocker if use.term == wish.term else blocker._replace(term=use.term))
     rooms_by_occupants = defaultdict[tuple[BlockingRequest, ...], list[str]](list)
@@ -145,13 +148,12 @@ def _build_blocking_request(
     history: RequestHistory, holder: OccupiedRoom, requested_hours: Hours, seq: int
 ) -> BlockingRequest:
     """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
-    row, requirements = holder.row, history.parameters_at(holder.row, seq).fit or ANY
-    if has_weeks_per_meeting(requirements.times):
-        calendar = history.terms[history.term_of(row)].calendar_at(seq)
-        dated_times = occupant_times(history, holder, seq, calendar)
-        assert dated_times is not None
-        conflicting_times = dated_times.times & requested_times(calendar, requested_hours)
-        return _blocker_at(history, row, spans_overlapping(spans_of(dated_times.hours), conflicting_times))
+    booking = history.booking(holder.row, seq)
+    requirements = booking.requirements
+    if has_weeks_per_meeting(booking.hours):
+        times = booking.dated_times(booking.times_in(holder.position)).times
+        conflicting_times = times & requested_times(booking.calendar, requested_hours)
+        return _blocker_at(history.booking(holder.row), spans_overlapping(spans_of(booking.hours), conflicting_times))
     hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if hours_overlap(hours, requested_hours)]
     occupant_meetings = (
         meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))
@@ -162,27 +164,22 @@ def _build_blocking_request(
         if hours_overlap(meeting, requested_hours) and any(hours_overlap(meeting, hours) for hours in hours_in_room)
     }
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
-    return BlockingRequest(
-        history.decided[row],
-        history.program_of(row),
-        requirements.group,
-        restrict_to_weeks(sorted_hours(conflicts), weeks),
-    )
+    return _blocker(history.booking(holder.row), restrict_to_weeks(sorted_hours(conflicts), weeks))
 
 
-def _blocker_at(history: RequestHistory, row: int, spans: tuple[Span, ...]) -> BlockingRequest:
+def _blocker(booking: Booking, hours: Hours) -> BlockingRequest:
+    requirements = booking.requirements
+    return BlockingRequest(booking.number, booking.program, requirements.group, hours, new_name=requirements.name)
+
+
+def _blocker_at(booking: Booking, spans: tuple[Span, ...]) -> BlockingRequest:
     weeks = {weeks for _, _, weeks in spans}
     hours = (
         restrict_to_weeks(sorted_hours(span[:2] for span in spans), *weeks)
         if len(weeks) == 1
         else hours_from_spans(spans, False)
     )
-    return BlockingRequest(
-        history.decided[row],
-        history.program_of(row),
-        (history.parameters_of(row).fit or ANY).group,
-        hours if spans else (),
-    )
+    return _blocker(booking, hours if spans else ())
 
 
 def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
@@ -230,26 +227,22 @@ class ResultExplanation(NamedTuple):
 
 def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
     """Explain the result of the request with this number. Raises KeyError if there is no such request."""
-    row = chronicle.row_of(number)
-    if row is None:
-        raise KeyError(number)
-    parameters = chronicle.parameters_at(row, number)
+    booking = chronicle.booking_by_number(number, at=number)
+    parameters, term, faculty_id = booking.parameters, booking.term, booking.faculty_id
     if parameters.policy != BY_FIT.number:
         parameters = parameters._replace(fit=allocation_requirements(parameters.fit))
     requirements = parameters.fit or ANY
     hours = requirements.times
-    term = chronicle.terms[parameters.term]
     catalog = term.catalog_at(number)
-    faculty_id = chronicle.requester_of(row).faculty_id
     allowed_rooms = catalog.rooms_open_to(faculty_id)
     occupancy = Occupancy(chronicle, term, number - 1)
-    granted_rooms = catalog.mask(chain.from_iterable(chronicle.proposed_rooms(row)))
+    granted_rooms = catalog.mask(chain.from_iterable(booking.proposed_rooms))
     if any(use.rooms & granted_rooms for use in occupancy.conflicting_uses(hours)):
         occupancy.other_uses = []  # an older release decided without regard to other terms
     vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_rooms_during(number - 1, hours))
     free_rooms = vacant_rooms & allowed_rooms
 
-    planned_selection = chronicle.proposed_rooms(row) if parameters.policy in (PLANNED, OVER_CAPACITY) else None
+    planned_selection = booking.proposed_rooms if parameters.policy in (PLANNED, OVER_CAPACITY) else None
     selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
@@ -278,7 +271,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
             other_uses=occupancy.conflicting_uses(hours),
         )
         if not hours:
-            hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.hours(occupant.row))
+            hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.booking(occupant.row).hours)
             shared_count = (suitable_rooms & reduce(or_, hourly_rooms, 0)).bit_count()
 
     return ResultExplanation(
@@ -292,7 +285,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         mobile=len(selection.mobile),
         missing=missing_count,
         building=_common_building(catalog, selection),
-        others=_concurrent_requests(chronicle, row, parameters.term, occupancy.waiting),
+        others=_concurrent_requests(chronicle, booking, occupancy.waiting),
         fit=parameters.fit,
         shared=shared_count,
         kept=reserved_rooms.bit_count(),
@@ -338,13 +331,13 @@ def _common_building(catalog: Catalog, selection: RoomSelection) -> str | None:
     return catalog.buildings[buildings.pop()].name if len(buildings) == 1 else None
 
 
-def _concurrent_requests(history: RequestHistory, row: int, term: str, waiting: set[int]) -> Sequence[int]:
+def _concurrent_requests(history: RequestHistory, booking: Booking, waiting: set[int]) -> Sequence[int]:
     """Return the numbers of the term's other requests that were pending or decided shortly before this request."""
-    since_us = history.ts_us(history.decided[row]) - NEAR_US
-    recent_rows: set[int] = set()
-    for other_row in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):
-        if len(recent_rows) == OTHERS_MAX or history.ts_us(history.decided[other_row]) < since_us:
+    since_us, numbers = history.ts_us(booking.number) - NEAR_US, set[int]()
+    for other in islice(history.search(lambda _: True, before=booking.number), LOOKED_AT_MAX):
+        if len(numbers) == OTHERS_MAX or history.ts_us(other.number) < since_us:
             break
-        if history.term_of(other_row) == term:
-            recent_rows.add(other_row)
-    return [history.decided[other_row] for other_row in sorted(recent_rows | waiting, reverse=True)[:OTHERS_MAX]]
+        if other.term is booking.term:
+            numbers.add(other.number)
+    numbers.update(history.booking(row).number for row in waiting)
+    return sorted(numbers, reverse=True)[:OTHERS_MAX]

@@ -212,7 +212,12 @@ def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, li
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:
     """Return whether any of a section's further names is `program`, or a section of it."""
-    return program in also or program in _course_names(also)
+    return program in listed_names(also)
+
+
+def listed_names(further_names: Sequence[str]) -> set[str]:
+    """Return the names that select a section with these further names: each of them, and its course."""
+    return {*further_names, *_course_names(further_names)}
 
 
 def _course_names(sections: Sequence[str]) -> set[str]:

@@ -24,6 +24,7 @@ _CATCH_UP_S: Final = 0.5
 Position = Annotated[int, Meta(ge=0, le=INTEGER_MAX)]
 Limit = Annotated[int, Meta(ge=1, le=LIMIT_MAX)]
 Term = Annotated[Name | None, Meta(description="By default, the current term.")]
+DisplayName = Annotated[str, Meta(description="The name to show. A rename changes it, but not `program` or `group`.")]
 Details = Annotated[dict[str, str] | None, Meta(description="Texts such as `title`, by name; omitted if none.")]
 AsOf = Annotated[Position | None, Meta(description="Return the state after this event.")]
 NextPage = Annotated[str | None, Meta(description="The URL of the next page.")]

@@ -13,7 +13,7 @@ from ops.terminal import time_zone
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error, not_found_error
-from ops.web.api.reading.common_parameters import TermState, select_term
+from ops.web.api.reading.common_parameters import DisplayName, TermState, select_term
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import normalize_name
@@ -43,6 +43,7 @@ class DayMeeting(Struct, omit_defaults=True):
     term: str
     seats: Annotated[int | None, Meta(description="The enrollment on that date; omitted if none was given.")] = None
     title: Annotated[str | None, Meta(description="The detail `title`; omitted if there is none.")] = None
+    display_name: DisplayName = ""
 
 
 class Day(Struct):
@@ -160,6 +161,7 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
         term=term,
         seats=requirements.seats_on(meeting.day) or None,
         title=requirements.title or None,
+        display_name=section.name,
     )
 
 

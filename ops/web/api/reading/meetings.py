@@ -21,6 +21,7 @@ from ops.web.api.reading.common_parameters import (
     LIMIT_DEFAULT,
     AsOf,
     Details,
+    DisplayName,
     Limit,
     NextPage,
     Position,
@@ -72,6 +73,7 @@ class MeetingRow(Struct, omit_defaults=True):
     also: str | None
     dates: str | None
     details: Details = None
+    display_name: DisplayName = ""
 
 
 class MeetingPage(Struct):

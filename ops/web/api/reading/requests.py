@@ -13,11 +13,18 @@ from ops.terminal.time_zone import today, utc_datetime
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import not_found_error
-from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Details, Limit, NextPage, Position, next_page_url
+from ops.web.api.reading.common_parameters import (
+    LIMIT_DEFAULT,
+    Details,
+    DisplayName,
+    Limit,
+    NextPage,
+    Position,
+    next_page_url,
+)
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
-from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.requests import RequestLifecycle
 
 Result = Literal["held", "confirmed", "denied", "rejected", "expired", "released", "closed"]
@@ -56,6 +63,7 @@ class RequestRow(Struct, omit_defaults=True):
     details: Details = None
     name: Annotated[str | None, Meta(description="The displayed name, if it was changed.")] = None
     person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
+    display_name: DisplayName = ""
 
 
 class RequestPage(Struct):
@@ -110,7 +118,8 @@ def _request_row(history: RequestHistory, request: RequestLifecycle) -> RequestR
         cancelled=requirements.cancelled or None,
         details=dict(requirements.details) or None,
         name=requirements.name or None,
-        person=person_of_event(history, request.number),
+        person=history.person(request.number),
+        display_name=request.display_label,
     )
 
 

@@ -32,7 +32,7 @@ from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPla
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.history import store
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.effects import booking_at, current_booking
+from projections.rooms.queries.effects import current_booking
 
 
 class ReleaseParameters(RequestPath):
@@ -109,20 +109,15 @@ def _cancellation_result(
     return ReleaseResult(booking.transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)
 
 
-def _transaction_rows(history: RequestHistory, faculty_id: int, transaction_id: str) -> list[int]:
-    return [row for row in history.rows_with_id(transaction_id) if history.requester_of(row).faculty_id == faculty_id]
-
-
 def _is_released(history: RequestHistory, faculty_id: int, transaction_id: str) -> bool:
-    rows = _transaction_rows(history, faculty_id, transaction_id)
-    return any(store.RESULTS[history.result[row]] == store.RELEASED for row in rows)
+    return any(booking.state == store.RELEASED for booking in history.bookings_with_id(transaction_id, faculty_id))
 
 
 def _had_meetings(history: RequestHistory, booking: BookingState, scope: CorrectionScope) -> bool:
     """Return whether any earlier version of a booking met within `scope`."""
     times = scope.resolve_times(booking.calendar).times
     return any(
-        booking_at(history, row, version.seq).meetings.overlaps(times)
-        for row in _transaction_rows(history, booking.faculty_id, booking.transaction_id)
-        for version in history.versions.get(row, ())
+        step.after.to_state().meetings.overlaps(times)
+        for each in history.bookings_with_id(booking.transaction_id, booking.faculty_id)
+        for step in (each.timeline() if each.revision_seqs else ())
     )

@@ -202,10 +202,8 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
     """Return whether rooms are held for a person's answer, rather than briefly for the faculty's."""
     history = api.history
     return api.config.timing.ack_timeout_ms != HOLD_MS_MAX and any(
-        history.requester_of(row).faculty_id == faculty_id
-        and store.RESULTS[history.result[row]] == store.HELD
-        and history.parameters_of(row).hold_ms == HOLD_MS_MAX
-        for row in history.rows_with_id(transaction_id)
+        booking.state == store.HELD and booking.parameters.hold_ms == HOLD_MS_MAX
+        for booking in history.bookings_with_id(transaction_id, faculty_id)
     )
 
 

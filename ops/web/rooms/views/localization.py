@@ -135,11 +135,11 @@ def _request_event_in_words(
 
 def release_start_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
     """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
-    row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
-    release = None if row is None else history.dated_release_at(row, event.seq)
+    booking = history.booking_of_event(event.seq)
+    release = booking.release if booking and event.type == "Released" else None
     return date_in_words(parse_date(release.since), translate) if release and release.since else ""
 
 
 def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
     """Return whether an event denied a request that no room of its term could serve."""
-    return event.type == "Denied" and history.row_of(event.seq) in history.unsatisfiable
+    return event.type == "Denied" and history.booking_by_number(event.seq).is_unsatisfiable

@@ -120,7 +120,7 @@ def test_a_term_without_requests_has_the_configured_rooms(history: Path) -> None
     (history / "rooms.csv").write_text("id;kind;building;seats;labels\n01402;lab;A;24;Projector, Mac\n")
     environ = {"AULARIO_CATALOG": str(history / "rooms.csv"), "AULARIO_TERM": "2031-1"}
     process = aulario("room", "list", "--dir", history, "--need", "mac", "-o", "csv", environ=environ)
-    assert process.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,'
+    assert process.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,,'
     refused = aulario("room", "list", "--dir", history, "--term", "2031-2")
     assert (refused.returncode, refused.stderr.splitlines()[-1]) == (
         2,

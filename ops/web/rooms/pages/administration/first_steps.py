@@ -43,11 +43,5 @@ def first_steps(
 
 def has_courses(history: RequestHistory, term: str) -> bool:
     """Return whether a term has an imported section, or more requests than someone would make as a trial."""
-    indexes = set()
-    for index, parameters in history.wishes.parameters_of_term(term):
-        if parameters.fit is not None and parameters.fit.origin:
-            return True
-        indexes.add(index)
-    # Requests with equal parameters share an index. The term's are usually the newest.
-    requests = filter(indexes.__contains__, reversed(history.wish))
-    return len(list(islice(requests, TRIAL_REQUESTS_MAX + 1))) > TRIAL_REQUESTS_MAX
+    bookings = list(islice(history.bookings(term), TRIAL_REQUESTS_MAX + 1))
+    return any(booking.requirements.origin for booking in bookings) or len(bookings) > TRIAL_REQUESTS_MAX

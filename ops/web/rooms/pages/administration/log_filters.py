@@ -66,9 +66,9 @@ class LogFilters:
         if self.values["tipo"]:
             return True
         history = self._history
-        if (note := history.event_summary(seq)) is not None:
-            return note.type not in KINDS["names"]
-        answer_seq = history.answered[history.subjects[seq - 1]]
+        if (booking := history.booking_of_event(seq)) is None:
+            return history.event_type(seq) not in KINDS["names"]
+        answer_seq = booking.at(history.seq).answered_seq
         return not (answer_seq > seq and history.event_summary(answer_seq) is None and self._matches(answer_seq))
 
     def _matches(self, seq: int) -> bool:

@@ -110,7 +110,7 @@ def request_list_row(history: RequestHistory, lifecycle: RequestLifecycle, trans
             rooms = [abbreviate_room_ids(lifecycle.rooms) or ""]
         if schedule.unplaced is not None:
             problem = append_date_limits(translate("placements.no_room"), schedule.unplaced, translate)
-    is_dismissed = history.row_of(lifecycle.number) in history.dismissed
+    is_dismissed = history.booking_by_number(lifecycle.number).dismissed_seq
     return RequestListRow(
         lifecycle,
         asked=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),

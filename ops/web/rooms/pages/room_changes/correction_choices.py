@@ -97,7 +97,8 @@ def _swap_choices(
         if rooms[room].kind == current_room.kind and _occupant_names(room_occupants) != _occupant_names(
             departing_occupants
         ):
-            offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
+            names = (section.fit.name or section.program for section, _, _ in room_occupants)
+            offered[room] = ", ".join(dict.fromkeys(names))
             warnings = (
                 _capacity_warning(departing_occupants, rooms[room], translate),
                 _capacity_warning(room_occupants, current_room, translate),

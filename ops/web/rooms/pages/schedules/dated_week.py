@@ -157,10 +157,10 @@ def _requests_for_subject(history: RequestHistory, kind: str, name: str) -> set[
 
 def _nearest_meeting_date(history: RequestHistory, context: ScheduleContext, requests: Collection[int]) -> date | None:
     """Return the date of the requests' next meeting or else of their last one, or None if they never meet."""
-    terms = {history.parameters_of(history.row_count_until(request) - 1).term for request in requests}
+    terms = {history.booking_by_number(request).term for request in requests}
     days: set[date] = set()
     for term in terms:
-        if calendar := history.terms[term].calendar_at(history.seq):
+        if calendar := term.calendar_at(history.seq):
             days.update(
                 calendar.first + timedelta(offset) for offset in range((calendar.last - calendar.first).days + 1)
             )
