@@ -10,7 +10,7 @@ import os
 from collections import Counter, deque
 from concurrent.futures import Future
 from functools import partial
-from threading import Thread
+from threading import Event, Thread
 from typing import Final
 from uuid import uuid4
 
@@ -22,6 +22,7 @@ from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_heartbeat
 from nodes.rooms import principals, wire
+from nodes.rooms.clients.program_client import THERE_WITHIN_US
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import AbandonTransaction, AnswerProgram, Effect, RecordLatency, SubmitToServer
 from nodes.rooms.faculty.program_registry import ProgramRegistry
@@ -74,6 +75,7 @@ class DirectClient:
         self._heartbeat_timeout_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
         self._channels_by_faculty: dict[int, _FacultyChannel] = {}
         self._heartbeat_sockets: list[Socket] = []
+        self._first_heartbeat = Event()
         self._inbox: deque[tuple[int, ProgramRequest, Future[Res]]] = deque()
         self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._maintenance_due_us = 0
@@ -87,6 +89,10 @@ class DirectClient:
         self._inbox.append((faculty_id, request, result))
         os.eventfd_write(self._wakeup_fd, 1)
         return result
+
+    def wait_for_server(self) -> bool:
+        """Wait briefly for a heartbeat of any server. Return False if none is running, or none accepts the key."""
+        return self._first_heartbeat.wait((THERE_WITHIN_US + self._heartbeat_timeout_us) / 1_000_000)
 
     def close(self) -> None:
         """End the requests in flight, and release all sockets."""
@@ -184,6 +190,7 @@ class DirectClient:
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
             return
         self.heartbeats[server] = heartbeat, now
+        self._first_heartbeat.set()
         if heartbeat.active and (
             not self._heartbeat_positions or now.boot_us >= self._heartbeat_positions[-1][0] + MAINTENANCE_US
         ):

@@ -17,6 +17,7 @@ from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import (
+    NOT_ACTIVE,
     UNKNOWN,
     DroppedMessage,
     InvalidMessage,
@@ -204,7 +205,7 @@ def _reply_lines(
         yield format_receipt(answer.receipt)
     if answer.status == UNKNOWN:
         yield f"The command may have succeeded. It is safe to retry:\n  {options.again}"
-    if answer.code == NOT_REACHED:
+    if answer.code in (NOT_REACHED, NOT_ACTIVE):
         yield from unreachable_cluster_advice(options.where)
     if answer.code == NOT_LET_IN:
         yield "Allow this public key on the servers' machines (aulario keys allow). To find the key file, run:"

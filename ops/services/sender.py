@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Set
-from contextlib import closing, contextmanager
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
 from typing import NamedTuple
 
-from nodes.config.cluster import ClusterConfig
+from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.public_keys import KeysError
+from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.principals import Principal
+from nodes.transport.curve import CurveSecurity
 from ops.services.server_requests import OPERATOR
 from ops.terminal.account import invoking_user_name
 from projections.rooms.domain.attribution import Attribution
@@ -17,7 +20,7 @@ from projections.rooms.domain.attribution import Attribution
 class Sender(NamedTuple):
     """How to send. By default, each message goes under the key of its role, and requests for rooms through a faculty.
 
-    key      a key that acts in every role: a web interface's, or an operator's for faculties without a process
+    key      a key that acts in every role: a web interface's, or an operator's
     person   the person that `key` vouches for
     client   sends requests for rooms straight to the primary, under `key`
     """
@@ -35,11 +38,28 @@ class Sender(NamedTuple):
         return self.person._replace(role=str(role)) if is_web else self.person
 
 
+def can_bypass_faculties(config: ClusterConfig) -> bool:
+    """Return whether a command may request rooms straight from the primary.
+
+    That needs an activated cluster, whose primary gives ids to programs' names, and an allowed operator's key.
+    """
+    if not config.logged.is_active:
+        return False
+    if config.security != CURVE:
+        return True
+    try:
+        security = CurveSecurity(config.keys, OPERATOR, servers=())
+    except KeysError:
+        return False
+    return any(
+        key.principal == OPERATOR and key.fingerprint == security.fingerprint for key in security.allow_list.all()
+    )
+
+
 @contextmanager
-def open_command_sender(config: ClusterConfig, faculty_ids: Set[int]) -> Iterator[Sender]:
-    """Yield the sender of a command that books for these faculties. Raises KeysError."""
-    if faculty_ids <= {faculty.id for faculty in config.faculties}:
-        yield Sender()
-        return
-    with closing(DirectClient(config, OPERATOR)) as client:
+def open_operator_sender(config: ClusterConfig) -> Iterator[Sender]:
+    """Yield a sender that uses the operator's key and names the user's account. Raises KeysError."""
+    with ExitStack() as stack:
+        with defer_interrupts():  # the client's thread inherits the mask, and so leaves signals to this thread
+            client = stack.enter_context(closing(DirectClient(config, OPERATOR)))
         yield Sender(OPERATOR, invoking_user_name(), client)

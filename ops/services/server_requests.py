@@ -7,6 +7,7 @@ from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.operator_client import (
     NoReply,
     ProposalReply,
@@ -19,7 +20,15 @@ from nodes.rooms.clients.operator_client import (
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import FAILED, DirectoryRequest
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res, TermRequest
+from nodes.rooms.wire.schema import (
+    NOT_ACTIVE,
+    UNKNOWN,
+    ProgramRequest,
+    RegistrarAnswer,
+    ReleaseRequest,
+    Res,
+    TermRequest,
+)
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.terminal.account import invoking_user_name
@@ -83,7 +92,15 @@ def send_directory_change(config: ClusterConfig, change: DirectoryChange, operat
     with context() as sockets:
         answer, _ = ask_primary(config, DirectoryRequest(str(uuid4()), change), operator, sockets)
     if isinstance(answer, Res) and answer.status != ACCEPTED:
-        raise CommandExit(f"could not {purpose}: {answer.reason or answer.status}", exit_status_of(answer))
+        raise refusal_error(purpose, answer)
+
+
+def refusal_error(purpose: str, refusal: Res) -> CommandExit:
+    """Return the error "could not `purpose`", with the next command if a process is missing."""
+    message = f"could not {purpose}: {refusal.reason or refusal.status}"
+    if refusal.code in (NOT_REACHED, NOT_ACTIVE):
+        message += ". Start the cluster with aulario up, or see which process is missing with aulario status"
+    return CommandExit(message, exit_status_of(refusal))
 
 
 def with_attribution(request: _Message, attribution: Attribution) -> _Message:

@@ -235,9 +235,12 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
 
 
 def unreachable_cluster_advice(cluster_option: str) -> tuple[str, ...]:
-    """Return the lines that suggest how to diagnose an unreachable cluster."""
+    """Return the lines that suggest how to start or diagnose an unreachable cluster."""
+    up_option = cluster_option if cluster_option.startswith("--dir") else "--dir DIRECTORY"  # `up` has no --config
     return (
-        "Check that the processes are running and their keys are allowed (add a new key with aulario keys allow):",
+        "To start the whole cluster, run:",
+        f"  aulario up {up_option}",
+        "To see which processes are missing, and which keys are allowed, run:",
         f"  aulario status {cluster_option}",
         f"  aulario keys list {cluster_option}",
     )

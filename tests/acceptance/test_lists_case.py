@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
-import socket
-from dataclasses import replace
+import signal
 from pathlib import Path
 
-from nodes.config.file import render_toml
-from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
+import pytest
+
+from ops.cluster.status_polling import fetch_status
+from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 
 
 def rooms(running: RunningCluster, term: str, *options: object) -> dict[str, str]:
@@ -40,11 +41,13 @@ def test_term_open_creates_and_updates_rooms_from_a_list(running: RunningCluster
     assert rooms(running, term) == {"25": "taken", "27": "free"}
 
 
+@pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
-    running: RunningCluster, term: str, tmp_path: Path
+    running: RunningCluster, term: str, tmp_path: Path, stop_signal: int
 ) -> None:
     path = tmp_path / "deseos.csv"
-    rows = [f"{number // 60 + 1};Programa {number % 7};1" for number in range(120)]
+    # Rows of alternating faculties are sent one at a time, which leaves time to interrupt.
+    rows = [f"{number % 2 + 1};Programa {number % 7};1" for number in range(300)]
     path.write_text("\n".join(["Facultad;Programa;Aulas", *rows]))
     command = ("import", path, "--term", term, "--yes", "-o", "json")
 
@@ -52,30 +55,25 @@ def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
         process = aulario("allocations", "--dir", running.directory, "--term", term, "-o", "json")
         return len(process.stdout.splitlines())
 
-    # The first run cannot reach faculty 2, so it cannot finish before it is killed, however fast the machine is.
-    with socket.socket() as unused_socket:
-        unused_socket.bind(("127.0.0.1", 0))
-        config, broken_config = running.config, tmp_path / "aulario.toml"
-        unreachable_faculty = replace(config.faculty(2), endpoint=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}")
-        broken_config.write_text(
-            render_toml(replace(config, faculties=(config.faculty(1), unreachable_faculty)), tmp_path)
-        )
-        with spawn(*command, "--config", broken_config, stderr=tmp_path / "stderr") as first_run:
-            try:
-                wait_for(lambda: count_allocations() >= 20, "some are allocated")
-            finally:
-                first_run.kill()
-    assert count_allocations() < 120, "the first run was killed too late"
+    primary = running.active()
+    with spawn(*command, "--dir", running.directory, stderr=tmp_path / "stderr") as first_run:
+        wait_for(lambda: fetch_status(primary["http"])["commit"] > primary["commit"] + 10, "the first rows")
+        first_run.send_signal(stop_signal)
+        first_run.communicate(timeout=WITHIN_S)
+    assert 0 < count_allocations() < 300, "the first run was stopped too late"
+    if stop_signal != signal.SIGKILL:
+        assert first_run.returncode == 130
+        assert "without an answer: run the same command again" in (tmp_path / "stderr").read_text()
     second_run = aulario(*command, "--dir", running.directory)
     assert second_run.returncode == 0, second_run.stderr
     results = [json.loads(line) for line in second_run.stdout.splitlines()]
-    assert len({result["transaction_id"] for result in results}) == count_allocations() == 120
-    assert len({room for result in results for room in result["aulas"]}) == 120
+    assert len({result["transaction_id"] for result in results}) == count_allocations() == 300
+    assert len({room for result in results for room in result["aulas"]}) == 300
 
     receipts_file = tmp_path / "results.jsonl"
     receipts_file.write_text(second_run.stdout)
     audit = aulario("audit", "check", "--dir", running.directory, "--receipts", receipts_file)
-    assert "120 receipts (120 accepted) checked" in audit.stdout
+    assert "300 receipts (300 accepted) checked" in audit.stdout
 
 
 def test_denied_row_is_retried_only_with_the_again_option(running: RunningCluster, term: str, tmp_path: Path) -> None:

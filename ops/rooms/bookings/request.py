@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -12,21 +12,19 @@ import click
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms import principals
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.messages import NOT_RETRIED
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res, fields_of
-from nodes.transport.curve import CurveSecurity, security_of
-from nodes.transport.sockets import Context, context
+from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
+from nodes.transport.sockets import context
 from ops.rooms.bookings.request_aliases import RequestCommand
 from ops.rooms.bookings.request_prompts import resolve_mistake_warning
+from ops.rooms.bookings.request_sending import choose_request_sender
 from ops.rooms.options.request_options import DayOptions, RequestOptions
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times
-from ops.services.server_requests import request_rooms_as_operator
-from ops.services.submit import ask_faculty, ignored_requirements_warning
+from ops.services.submit import ignored_requirements_warning
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import (
     DATE,
@@ -97,9 +95,12 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
     identical request, you are asked to confirm. Without a terminal, a note is printed instead.
 
+    If the faculty's process cannot be reached and this machine has an operator's key, the request goes straight to the
+    primary.
+
     To book the rows of a file, use `aulario import`. To amend a booking, use `aulario change`.
 
-    Exit status 0 if the rooms are granted and 1 if not; 3 if the faculty was not reached, the outcome is unknown or the
+    Exit status 0 if the rooms are granted and 1 if not; 3 if the cluster was not reached, the outcome is unknown or the
     result could not be printed; 130 after Ctrl-C. If the outcome is unknown, retry with the printed transaction id.
 
     \b
@@ -142,7 +143,7 @@ def _submit_request(
             raise click.UsageError("--review requires a terminal")
         program_id = look_up_program_id(cluster, faculty_id, request.program)
     cluster_flags = cluster.cluster_flag
-    send = _choose_request_sender(config, faculty_id, cluster_flags)
+    send = choose_request_sender(config, faculty_id, cluster_flags)
     interrupt_on_signals()
     start_s = time.monotonic()
     next_request: ProgramRequest | None = request
@@ -177,27 +178,12 @@ def _submit_request(
                 }
             )
         else:
+            advice = _connection_advice(config, faculty_id, response, cluster_flags)
             denial = _denial_lines(cluster, faculty_id, request, response)
-            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, cluster_flags, dates), *denial)))
+            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
         echo(note, err=True)
     raise click.exceptions.Exit(exit_code)
-
-
-def _choose_request_sender(
-    config: ClusterConfig, faculty_id: int, cluster_flags: str
-) -> Callable[[ProgramRequest, Context], tuple[Res, int]]:
-    """Return a function that sends a request to the faculty's process or, if it has none, to the primary."""
-    has_process = any(faculty.id == faculty_id for faculty in config.faculties)
-    if not has_process and faculty_id in config.logged.faculties:
-        return lambda request, sockets: request_rooms_as_operator(config, faculty_id, request, sockets)
-    endpoint = config.faculty(faculty_id).endpoint
-    security = security_of(config, principals.program(faculty_id))
-    if isinstance(security, CurveSecurity) and security.allow_list.newest(principals.faculty(faculty_id)) is None:
-        no_key = f"no key of faculty:{faculty_id} is allowed in {config.keys}"
-        raise CommandExit(f"{no_key}, so the request was not sent; see aulario keys list {cluster_flags}", UNREACHABLE)
-    answer_ms = config.timing.answer_ms
-    return lambda request, sockets: ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
 
 
 def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, response: Res) -> str:
@@ -259,7 +245,7 @@ def _requirement_options(requirements: Requirements | None) -> Iterator[str]:
 
 
 def _result_lines(
-    response: Res, elapsed_ms: float, retry_command: str, cluster_flags: str, dates: str = ""
+    response: Res, elapsed_ms: float, retry_command: str, advice: Iterable[str], dates: str = ""
 ) -> Iterator[str]:
     """Yield the lines of a result. Print them in one write: a reader such as `head` may exit after the first."""
     reason = f": {printable_text(response.reason)}" if response.reason else ""
@@ -281,7 +267,13 @@ def _result_lines(
         yield format_receipt(response.receipt)
     if response.status == UNKNOWN:
         yield f"The request may have been processed. Retry with the same id:\n  {retry_command}"
-    if response.code == NOT_REACHED:
+    yield from advice
+
+
+def _connection_advice(config: ClusterConfig, faculty_id: int, response: Res, cluster_flags: str) -> Iterator[str]:
+    if response.code == NOT_REACHED and any(faculty.id == faculty_id for faculty in config.faculties):
+        yield f"To start this faculty, run on its machine:\n  aulario faculty {faculty_id} {cluster_flags}"
+    if response.code in (NOT_REACHED, NOT_ACTIVE):
         yield from unreachable_cluster_advice(cluster_flags)
     if response.code == NOT_LET_IN:
         yield "Allow this public key on the faculty's machine (aulario keys allow). To find the key file, run:"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import gc
 import sys
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import redirect_stdout
+from collections.abc import Iterator, Mapping, Sequence, Set
+from contextlib import contextmanager, redirect_stdout
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -14,9 +14,11 @@ from typing import Any, Final
 import click
 
 from es.replication.fold import Fold
+from nodes.config.cluster import ClusterConfig
 from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.rooms.catalog_file import create_configured_machine
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_longest_log
@@ -55,7 +57,7 @@ from ops.services.imports.term_for_import import (
 )
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times, default_start_date
-from ops.services.sender import open_command_sender
+from ops.services.sender import Sender, can_bypass_faculties, open_operator_sender
 from ops.services.submit import FOR_WHOLE_WEEK
 from ops.terminal.confirmation import ask_confirmation
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
@@ -130,13 +132,29 @@ def import_request_file(
         if preview is not None and not assume_yes:
             _require_current_preview(preview, target)
         new_faculties.add_accepted_faculties()
-    with open_command_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
+    interrupt_on_signals()
+    with _open_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
         terminal.target = target._replace(sender=sender)
         exit_code = _send_import_and_report(terminal, preview, output)
     if parsed_file.left_out:
         rows = format_count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
+
+
+@contextmanager
+def _open_sender(config: ClusterConfig, faculty_ids: Set[int]) -> Iterator[Sender]:
+    """Yield a sender that goes straight to the primary if it can, since only then does the log name the user."""
+    all_have_processes = faculty_ids <= {faculty.id for faculty in config.faculties}
+    if not all_have_processes or can_bypass_faculties(config):
+        with open_operator_sender(config) as sender:
+            assert sender.client is not None
+            if not all_have_processes or sender.client.wait_for_server():
+                yield sender
+                return
+        # A firewall may pass requests but not heartbeats.
+        echo("note: no heartbeat from any server; trying the faculties, whose bookings name no person", err=True)
+    yield Sender()
 
 
 def _read_request_file(

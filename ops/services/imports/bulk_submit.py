@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence, Set
+from contextlib import suppress
 from functools import cache
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -29,7 +30,7 @@ from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.services.imports.direct_requests import send_in_order
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.sender import Sender
-from ops.services.server_requests import ask_primary, exit_status_of, is_unanswered, with_attribution
+from ops.services.server_requests import ask_primary, is_unanswered, refusal_error, with_attribution
 from ops.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
@@ -238,7 +239,7 @@ class BulkSubmission:
         with context() as sockets:
             answer = self._ask_primary(request, role, sockets)
         if isinstance(answer, Res) and answer.status != ACCEPTED:
-            raise CommandExit(f"could not start the import: {answer.reason or answer.status}", exit_status_of(answer))
+            raise refusal_error("start the import", answer)
         self.import_id = import_id
         return self.last_seq
 
@@ -419,10 +420,11 @@ class BulkSubmission:
             self._send_through_faculties(unresolved, stops_on_signals)
             return
         # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
-        for batch in (unresolved[:1], unresolved[1:]):
-            if not self._should_halt:
-                requests = [(request.faculty_id, self._build_program_request(request)) for request in batch]
-                send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record_result)
+        with suppress(KeyboardInterrupt):  # the caller reports the rows that are still unresolved
+            for batch in (unresolved[:1], unresolved[1:]):
+                if not self._should_halt:
+                    requests = [(request.faculty_id, self._build_program_request(request)) for request in batch]
+                    send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record_result)
 
     def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests to the faculty processes, sending each faculty's first one on its own."""
@@ -466,7 +468,10 @@ class BulkSubmission:
         response, _ = ask_faculty(
             self._build_program_request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets
         )
-        if response.code in (NOT_REACHED, NOT_LET_IN):
+        if response.code == NOT_REACHED:
+            start_command = f"aulario faculty {faculty.id} {self._import_target.cluster.cluster_flag}"
+            raise CommandExit(f"{response.reason}. To start the faculty, run: {start_command}", UNREACHABLE)
+        if response.code == NOT_LET_IN:
             raise CommandExit(f"{response.reason}", UNREACHABLE)
         self._record_result(faculty.id, response)
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from concurrent.futures import FIRST_COMPLETED, Future, wait
+from concurrent.futures import Future
 from pathlib import Path
+from queue import SimpleQueue
 
 from nodes.config.cluster import ASYNC, FacultyConfig
 from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.wire.schema import ProgramRequest, Res
@@ -21,7 +23,8 @@ def send_in_order(
 ) -> None:
     """Send (faculty id, request) pairs, as `ask_in_order` does through faculty processes.
 
-    `on_result` gets each faculty id and result, and returns whether to continue. Requests in flight are always awaited.
+    `on_result` gets each faculty id and result, and returns whether to continue. Requests in flight are awaited,
+    unless a signal raises KeyboardInterrupt.
     """
     # The queue needs only the faculties' ids, and an added faculty has no configuration.
     batch = [
@@ -29,15 +32,22 @@ def send_in_order(
     ]
     queue = SendQueue(batch, lambda _: at_once_max, keeps_order=lambda _: client.config.workers_for == "lbb")
     in_flight: dict[Future[Res], int] = {}
+    finished: SimpleQueue[Future[Res]] = SimpleQueue()
     should_continue = True
-    while True:
-        for position in queue.take_sendable() if should_continue else ():
-            in_flight[client.submit(*requests[position])] = position
-        if not in_flight:
-            return
-        finished, _ = wait(in_flight, return_when=FIRST_COMPLETED)
-        for result in sorted(finished, key=in_flight.__getitem__):
-            position = in_flight.pop(result)
-            queue.finish(position)
-            faculty_id, _ = requests[position]
-            should_continue &= on_result(faculty_id, result.result())
+    with defer_interrupts():
+        while True:
+            for position in queue.take_sendable() if should_continue else ():
+                result = client.submit(*requests[position])
+                in_flight[result] = position
+                result.add_done_callback(finished.put)
+            if not in_flight:
+                return
+            with interruptible():
+                results = [finished.get()]
+            while not finished.empty():
+                results.append(finished.get())
+            for result in sorted(results, key=in_flight.__getitem__):
+                position = in_flight.pop(result)
+                queue.finish(position)
+                faculty_id, _ = requests[position]
+                should_continue &= on_result(faculty_id, result.result())

@@ -298,6 +298,7 @@ def test_request_is_reported_as_not_sent_when_no_server_runs(cluster: Path) -> N
     process = aulario(*release, environ=IMPATIENT)
     assert (process.returncode, process.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
     assert "the request was not sent" in process.stdout
+    assert f"aulario up --dir {cluster}" in process.stdout
     assert f"aulario keys list --dir {cluster}" in process.stdout
     process = aulario(*release, "-o", "json", environ=IMPATIENT)
     [reply] = json_lines(process.stdout)

@@ -21,7 +21,7 @@ from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context
 from ops.cli import cli
 from ops.config.directory import config_in_force
-from ops.rooms.bookings.request import _result_lines
+from ops.rooms.bookings.request import _connection_advice, _result_lines
 from ops.services import submit
 from ops.terminal.exit_codes import run_and_exit
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
@@ -35,7 +35,7 @@ RETRY_COMMAND = "aulario request --dir d --faculty 1 x 7 2 --transaction-id t1"
 @pytest.mark.parametrize(("copies", "expected"), [(1, "1 copy"), (2, "2 copies")])
 def test_result_is_formatted_as_lines(copies: int, expected: str) -> None:
     granted = GRANTED._replace(receipt=Receipt(4, 19, "ab", copies))
-    assert list(_result_lines(granted, 11.7, RETRY_COMMAND, "--dir d")) == [
+    assert list(_result_lines(granted, 11.7, RETRY_COMMAND, ())) == [
         "ACCEPTED in 11.7 ms",
         "transaction  t1",
         "classrooms   2: C1 C2",
@@ -47,15 +47,14 @@ def test_result_is_formatted_as_lines(copies: int, expected: str) -> None:
 def test_unknown_outcome_prints_the_retry_command() -> None:
     """In this case the faculty itself replied UNKNOWN."""
     unknown = Res("t1", "UNKNOWN", None, "no definite result within 10000 ms; retry with the same transaction id")
-    first, second, *rest = _result_lines(unknown, 10_003.2, RETRY_COMMAND, "--dir d")
+    first, second, *rest = _result_lines(unknown, 10_003.2, RETRY_COMMAND, ())
     assert (first, second) == (f"UNKNOWN in 10003.2 ms: {unknown.reason}", "transaction  t1")
     assert RETRY_COMMAND in rest[0]
 
 
-def test_unauthorized_key_suggests_keys_list() -> None:
-    *_, last = _result_lines(
-        Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked"), 2_054.0, RETRY_COMMAND, "--dir d"
-    )
+def test_unauthorized_key_suggests_keys_list(cluster: Path) -> None:
+    refusal = Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked")
+    *_, last = _connection_advice(config_in_force(cluster), 1, refusal, "--dir d")
     assert "aulario keys list --dir d" in last
 
 
@@ -167,7 +166,8 @@ def test_request_is_reported_as_not_sent_when_the_faculty_is_down(cluster: Path)
     process = aulario(*command)
     assert (process.returncode, process.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
     assert f"faculty:1 at {config_in_force(cluster).faculty(1).endpoint}" in process.stdout
-    assert f"aulario status --dir {cluster}" in process.stdout
+    for next_command in "faculty 1", "up", "status":
+        assert f"aulario {next_command} --dir {cluster}" in process.stdout
     [reply] = json_lines(aulario(*command, "-o", "json").stdout)
     assert (reply["status"], reply["code"], reply["transaction_id"]) == ("UNAVAILABLE", "NOT_REACHED", "mine")
     assert "again" not in reply

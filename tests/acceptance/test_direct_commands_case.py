@@ -1,0 +1,109 @@
+"""With an operator's key, commands book although no faculty process can be reached."""
+
+import json
+import shutil
+import socket
+from dataclasses import replace
+
+import pytest
+
+from nodes.config.file import render_toml
+from nodes.keys.secret_keys import secret_path
+from ops.services.server_requests import OPERATOR
+from tests.process.running_cluster import aulario, metrics
+
+ANA = {"SUDO_USER": "ana"}
+
+
+@pytest.fixture
+def machine(running, tmp_path):
+    """The configuration of a machine that has its own copy of the keys."""
+    shutil.copytree(running.config.keys, tmp_path / "keys")
+    return replace(running.config, keys=tmp_path / "keys")
+
+
+@pytest.fixture
+def cut_off(machine):
+    """The configuration of a machine that reaches the servers, but not faculty 1."""
+    with socket.socket() as unused_socket:
+        unused_socket.bind(("127.0.0.1", 0))
+        faculty = replace(machine.faculty(1), endpoint=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}")
+        yield replace(machine, faculties=(faculty,))
+
+
+@pytest.fixture
+def run(term, tmp_path):
+    def run_with(config, *arguments):
+        path = tmp_path / "aulario.toml"
+        path.write_text(render_toml(config, tmp_path))
+        return aulario(*arguments, "--faculty", 1, "--term", term, "-o", "json", "--config", path, environ=ANA)
+
+    return run_with
+
+
+@pytest.fixture
+def courses(term, tmp_path):
+    path = tmp_path / "courses.csv"
+    path.write_text(f"Course,Hours\nÁlgebra {term},Mo 8-10\nBiology {term},Tu 8-10\n")
+    return path
+
+
+def booked_by(running, term):
+    listing = aulario("allocations", "--term", term, "-o", "json", "--dir", running.directory)
+    return [json.loads(line).get("person") for line in listing.stdout.splitlines()]
+
+
+def direct_results(running):
+    series = 'aulario_direct_results_total{faculty="1",pattern="command",status="ACCEPTED"}'
+    return metrics(running.active()["http"])[series]
+
+
+def test_request_goes_to_the_primary_only_if_its_faculty_is_unreachable(running, term, run, machine, cut_off):
+    before = direct_results(running)
+    first = run(machine, "request", "Optics", 1, 0)
+    assert (first.returncode, first.stderr) == (0, "")
+    command = "request", "Acoustics", 1, 0, "--transaction-id", term
+    second = run(cut_off, *command)
+    assert second.returncode == 0, second.stdout
+    assert f"could not connect to faculty 1 at {cut_off.faculty(1).endpoint}; sending straight" in second.stderr
+    assert set(booked_by(running, term)) == {None, "ana"}
+    assert direct_results(running) == before + 1
+    retry = run(machine, *command)
+    assert json.loads(retry.stdout)["aulas"] == json.loads(second.stdout)["aulas"]
+    assert len(booked_by(running, term)) == 2
+
+
+def test_import_names_its_user_and_needs_no_faculty(running, term, run, cut_off, courses):
+    before = direct_results(running)
+    result = run(cut_off, "import", courses, "--yes")
+    assert result.returncode == 0, result.stderr
+    assert booked_by(running, term) == ["ana", "ana"]
+    assert direct_results(running) == before + 2
+
+
+def test_without_an_operators_key_commands_need_the_faculty(running, term, run, machine, cut_off, courses):
+    secret_path(machine.keys, OPERATOR).unlink()
+    request = run(cut_off, "request", "Optics", 1, 0)
+    assert (request.returncode, json.loads(request.stdout)["code"]) == (3, "NOT_REACHED")
+    refused = run(cut_off, "import", courses, "--yes")
+    assert (refused.returncode, "aulario faculty 1 --config" in refused.stderr) == (3, True), refused.stderr
+    assert run(machine, "import", courses, "--yes").returncode == 0
+    assert booked_by(running, term) == [None, None]
+
+
+def test_revoked_operators_key_is_not_used(run, cut_off):
+    [allowed_key] = (cut_off.keys / "allowed").glob("operator*local*")
+    allowed_key.unlink()
+    request = run(cut_off, "request", "Optics", 1, 0)
+    assert (request.returncode, json.loads(request.stdout)["code"]) == (3, "NOT_REACHED")
+
+
+def test_import_uses_the_faculty_if_no_heartbeat_arrives(running, term, run, machine, courses):
+    servers = list(machine.servers)
+    with socket.socket() as first, socket.socket() as second:
+        for index, unused_socket in enumerate((first, second)):
+            unused_socket.bind(("127.0.0.1", 0))
+            servers[index] = replace(servers[index], heartbeats=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}")
+        result = run(replace(machine, servers=tuple(servers)), "import", courses, "--yes")
+    assert (result.returncode, "trying the faculties" in result.stderr) == (0, True), result.stderr
+    assert booked_by(running, term) == [None, None]
