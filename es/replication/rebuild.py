@@ -1,11 +1,68 @@
-"""Rebuild the register on a replacement witness while the servers keep running (R19). This module is internal."""
+"""Rebuild a lost register from the copies of stopped (R10) or running (R19) servers.
+
+This module is internal; `es.replication.witness` exports its public names.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
+from typing import NamedTuple
 
-from es.replication.messages import RebuildAnswer, RebuildChallenge, Register
-from es.replication.witness import KnownRegisters, members_to_consult, rebuild_register
+from es.log.base import EventLog
+from es.replication.messages import Member, RebuildAnswer, RebuildChallenge, Register, unpack_register
+from es.replication.metadata_keys import PROPOSED, REGISTER
+
+
+class KnownRegisters(NamedTuple):
+    """The membership records on a server's disk: the last one adopted, and the last one proposed to add a member."""
+
+    register: Register | None
+    proposed: Register | None
+
+
+def read_known_registers(log: EventLog) -> tuple[Member, KnownRegisters]:
+    """Return the member that owns `log`, and the membership records (`Register`) stored in it."""
+    records = (log.record(name) for name in (REGISTER, PROPOSED))
+    registers = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
+    return Member(log.identity.node, log.identity.incarnation), registers
+
+
+def newest_known_register(known: Iterable[KnownRegisters]) -> Register | None:
+    """Return the adopted membership record with the highest epoch among `known`, or None."""
+    registers = (disk.register for disk in known if disk.register is not None)
+    return max(registers, key=lambda register: register.epoch, default=None)
+
+
+def members_to_consult(known: Collection[KnownRegisters]) -> set[Member]:
+    """Return the servers whose disks must be consulted before a lost witness is rebuilt (R10).
+
+    Only an in-sync server can change the membership record, so only such a server can know a newer one than `known`
+    contains. The result is the in-sync servers of the newest known record, plus those of any later proposal, which the
+    witness may have accepted.
+    """
+    newest_register = newest_known_register(known)
+    if newest_register is None:
+        return set()
+    proposed = (
+        disk.proposed for disk in known if disk.proposed is not None and disk.proposed.epoch > newest_register.epoch
+    )
+    return {member for register in (newest_register, *proposed) for member in register.in_sync}
+
+
+def rebuild_register(known: Collection[Register]) -> Register:
+    """Rebuild the membership record (register) for a witness that has lost its own (R10).
+
+    `known` holds the servers' copies of the record, and the witness's old copy if available. The caller must include
+    the copy of every server that `members_to_consult` returns, or the newest record could be missed. The result starts
+    a new epoch, so that delayed messages from the lost witness are ignored.
+
+    Raise ValueError if two records of the newest epoch differ, which means that the history has forked.
+    """
+    newest_register = max(known, key=lambda register: register.epoch)
+    if any(register.epoch == newest_register.epoch and register != newest_register for register in known):
+        raise ValueError(f"found two different membership records (registers) for epoch {newest_register.epoch}")
+    generation = max(register.witness_generation for register in known) + 1
+    return newest_register._replace(epoch=newest_register.epoch + 1, witness_generation=generation, author="")
 
 
 class Rebuild:

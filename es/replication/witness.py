@@ -11,13 +11,11 @@ The shell must make a `SaveRegister` durable before it carries out later effects
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
+from typing import Literal, TypeAlias, get_args
 
-from es.log.base import EventLog
 from es.replication.bootstrap import Bootstrap
-from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import Halt
 from es.replication.messages import (
     CompareAndSwap,
@@ -31,12 +29,14 @@ from es.replication.messages import (
     Register,
     Registered,
     Unregistered,
-    unpack_register,
 )
+from es.replication.rebuild import KnownRegisters as KnownRegisters
+from es.replication.rebuild import Rebuild
+from es.replication.rebuild import members_to_consult as members_to_consult
+from es.replication.rebuild import newest_known_register as newest_known_register
+from es.replication.rebuild import read_known_registers as read_known_registers
+from es.replication.rebuild import rebuild_register as rebuild_register
 from es.replication.timing import Timing
-
-if TYPE_CHECKING:
-    from es.replication.rebuild import Rebuild
 
 WitnessWhy: TypeAlias = Literal[
     "another cluster",
@@ -259,55 +259,3 @@ def _halt_for_rollback(register: Register, message: Heartbeat | Prevote | Compar
         f"{register.epoch}: the witness was restored from an older copy, or its disk lost a write; "
         "rebuild its register from the servers",
     )
-
-
-class KnownRegisters(NamedTuple):
-    """The membership records on a server's disk: the last one adopted, and the last one proposed to add a member."""
-
-    register: Register | None
-    proposed: Register | None
-
-
-def read_known_registers(log: EventLog) -> tuple[Member, KnownRegisters]:
-    """Return the member that owns `log`, and the membership records (`Register`) stored in it."""
-    records = (log.record(name) for name in (REGISTER, PROPOSED))
-    registers = KnownRegisters(*(None if record is None else unpack_register(record) for record in records))
-    return Member(log.identity.node, log.identity.incarnation), registers
-
-
-def newest_known_register(known: Iterable[KnownRegisters]) -> Register | None:
-    """Return the adopted membership record with the highest epoch among `known`, or None."""
-    registers = (disk.register for disk in known if disk.register is not None)
-    return max(registers, key=lambda register: register.epoch, default=None)
-
-
-def members_to_consult(known: Collection[KnownRegisters]) -> set[Member]:
-    """Return the servers whose disks must be consulted before a lost witness is rebuilt (R10).
-
-    Only an in-sync server can change the membership record, so only such a server can know a newer one than `known`
-    contains. The result is the in-sync servers of the newest known record, plus those of any later proposal, which the
-    witness may have accepted.
-    """
-    newest_register = newest_known_register(known)
-    if newest_register is None:
-        return set()
-    proposed = (
-        disk.proposed for disk in known if disk.proposed is not None and disk.proposed.epoch > newest_register.epoch
-    )
-    return {member for register in (newest_register, *proposed) for member in register.in_sync}
-
-
-def rebuild_register(known: Collection[Register]) -> Register:
-    """Rebuild the membership record (register) for a witness that has lost its own (R10).
-
-    `known` holds the servers' copies of the record, and the witness's old copy if available. The caller must include
-    the copy of every server that `members_to_consult` returns, or the newest record could be missed. The result starts
-    a new epoch, so that delayed messages from the lost witness are ignored.
-
-    Raise ValueError if two records of the newest epoch differ, which means that the history has forked.
-    """
-    newest_register = max(known, key=lambda register: register.epoch)
-    if any(register.epoch == newest_register.epoch and register != newest_register for register in known):
-        raise ValueError(f"found two different membership records (registers) for epoch {newest_register.epoch}")
-    generation = max(register.witness_generation for register in known) + 1
-    return newest_register._replace(epoch=newest_register.epoch + 1, witness_generation=generation, author="")

@@ -24,6 +24,18 @@ REPLACEMENT_SCHEDULES: dict[str, str] = {
 > cut a b
 > run 1500
 """,
+    "answer to a second witness": """
+# Each server reaches both copies of a bundle in turn. They must not both rebuild a register (R19).
+> run 1000
+> replace w
+> replace w again
+> route a w2
+> run 300
+> route a w
+> route b w2
+> cut a b
+> run 1500
+""",
     "answer before the challenge is stored": """
 # A server crashes before it has stored a challenge, and then takes over at the old witness (R19).
 > run 1000

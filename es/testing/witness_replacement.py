@@ -6,6 +6,7 @@ import random
 from copy import copy
 from typing import Any, NamedTuple
 
+from es.replication.clock_reading import LONG_AGO_US
 from es.replication.effects import WITNESS
 from es.replication.messages import Message, RebuildChallenge, sender_of
 from es.replication.rebuild import Rebuild
@@ -20,6 +21,12 @@ REPLACE_EVERY_US = 2_000_000
 
 REROUTING_US = 1_200_000
 """How long after a replacement a server may still reach an earlier witness."""
+
+REUSING_US = 8_000_000
+"""Bundles are used twice only until this time, because that prevents failovers until the next replacement."""
+
+AFTER_WIPE_US = 2_500_000
+"""How long a wiped disk's acknowledgement may wait at a paused primary, which then proposes that disk (R4)."""
 
 
 class FormerWitness(NamedTuple):
@@ -41,6 +48,7 @@ class ReplaceableWitnessCluster(FaultyCluster):
         self.former_witnesses: list[FormerWitness] = []
         self.routes: dict[str, FormerWitness] = {}
         self.bundle_generation = 1
+        self.last_wipe_us = LONG_AGO_US
         self._challenge: RebuildChallenge | None = None
         self._is_bundle_reused = False
         super().__init__(*arguments)
@@ -69,6 +77,10 @@ class ReplaceableWitnessCluster(FaultyCluster):
         if self.witness is None or self.witness.rebuild is None:
             return []
         return self.witness.rebuild.lost_servers
+
+    def wipe(self, name: str) -> None:
+        super().wipe(name)
+        self.last_wipe_us = self.now_us
 
     def _create_empty_witness(self, now_us: int) -> Witness:
         if self._challenge is None:
@@ -120,7 +132,7 @@ class WitnessReplacementLoad(LedgerLoad):
         if rng.random() < 0.25:
             cluster.crash_witness(0)
         cluster.replace_witness()
-        if rng.random() < 0.25:
+        if rng.random() < 0.25 and cluster.now_us < REUSING_US:
             cluster.replace_witness(reuse_bundle=True)
         for name in cluster.nodes:
             self._reroute(cluster, name, cluster.now_us + rng.randint(0, REROUTING_US))
@@ -138,7 +150,9 @@ class WitnessReplacementLoad(LedgerLoad):
 
 def _can_rebuild(cluster: ReplaceableWitnessCluster) -> bool:
     """Return whether every disk that a rebuild may need is intact. Otherwise the cluster would need a restore."""
-    if not all(node.disk.is_intact(cluster.now_us) for node in cluster.nodes.values()) or cluster.has_node_kept_down:
+    if cluster.has_node_kept_down or cluster.now_us < cluster.last_wipe_us + AFTER_WIPE_US:
+        return False
+    if not all(node.disk.is_intact(cluster.now_us) for node in cluster.nodes.values()):
         return False
     known = dict(read_known_registers(node.log) for node in cluster.nodes.values())
     needed_members = members_to_consult(known.values())

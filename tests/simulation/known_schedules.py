@@ -60,7 +60,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "answer to an earlier challenge": "answer to an earlier challenge",
     "empty server in sync after a restore": "empty server in sync after a restore",
     "answer to a lower generation": SeededSchedule(WITNESS, 23),
-    "answer to a second witness": SeededSchedule(WITNESS, 75),
+    "answer to a second witness": "answer to a second witness",
     "register of the old witness adopted": SeededSchedule(WITNESS, 13),
     "answer to another witness counted": SeededSchedule(WITNESS, 3),
     "rebuild without every server": SeededSchedule(WITNESS, 104),

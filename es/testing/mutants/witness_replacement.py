@@ -11,9 +11,8 @@ from typing import Any
 from es.replication import rebuild
 from es.replication.data_node import DataNode
 from es.replication.messages import Member, RebuildChallenge, Register
-from es.replication.rebuild import Rebuild
+from es.replication.rebuild import KnownRegisters, Rebuild, members_to_consult, rebuild_register
 from es.replication.replica import Replica
-from es.replication.witness import KnownRegisters, members_to_consult, rebuild_register
 from es.testing.mutants import Mutant
 
 _may_answer = DataNode.may_answer
