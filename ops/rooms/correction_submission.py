@@ -30,7 +30,7 @@ from ops.services.term_dates import find_term_calendar
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, print_json, printable_text
-from ops.terminal.time_zone import today
+from ops.terminal.time_zone import current_moment, today
 from ops.terminal.wrapping import echo
 from ops.text.corrections import closures_in_words, section_state_in_words
 from ops.text.effects import effects_in_words
@@ -67,7 +67,7 @@ class CorrectionDraft(NamedTuple):
     """A correction, the state from which it was built, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `during` is the option `--during` as it was given.
+    look up its result by id. `during` is the option `--during` as it was given. `question` asks for a confirmation.
     """
 
     command: CorrectPlacements | Release
@@ -76,6 +76,7 @@ class CorrectionDraft(NamedTuple):
     seq: int
     problem: str = ""
     during: str = ""
+    question: str = ""
 
     @staticmethod
     def from_history(
@@ -129,7 +130,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
 def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
     """Dry-run a command on the newest local log."""
     state = Fold([create_configured_machine(cluster.load_configuration())])
-    return query_longest_log(cluster, state, partial(dry_run, command=command, today=today()), quiet=True)
+    return query_longest_log(cluster, state, partial(dry_run, command=command, now=current_moment()), quiet=True)
 
 
 def read_applied_effects(

@@ -22,6 +22,8 @@ from projections.rooms.commands import (
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.effects import BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.ended_meetings import with_altered_past
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.store import RequestHistory
@@ -50,13 +52,15 @@ class DryRun(NamedTuple):
         return self.answer if isinstance(self.answer, Result) and self.answer.code != RELEASED else None
 
 
-def dry_run(state: Fold, command: BookingCommand, today: date | None = None) -> DryRun:
+def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> DryRun:
     """Try a command on `state`. This may change it, so it must be a copy that the caller has rebuilt from the log."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    answer, effects = preview_change(machine, command, today)
+    answer, effects = preview_change(machine, command, None if now is None else now.day)
     reported_keys = _sections_always_reported(command)
-    effects = [effect for effect in effects if not effect.is_empty or effect.key in reported_keys]
+    effects = [
+        with_altered_past(effect, now) for effect in effects if not effect.is_empty or effect.key in reported_keys
+    ]
     unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
     if not unplaced_by_section or not isinstance(command, CorrectPlacements):
         return DryRun(answer, effects, {})

@@ -12,13 +12,14 @@ from ops.text.dates import dates_in_words
 from ops.text.effects import summarize_meetings
 from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import get_translations
-from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings
 from projections.rooms.domain.requirements import dated_span_text
+from projections.rooms.domain.term_calendar import Occurrence
 
 _MeetingList = Annotated[
     tuple[str, ...], Meta(description="Each meeting, such as `2026-10-14 08:00-10:00`, if the term has dates.")
 ]
+PastMeetings = Annotated[tuple[str, ...], Meta(description="The meetings that change although they have ended.")]
 
 
 class MovedMeetings(msgspec.Struct):
@@ -52,6 +53,7 @@ class SectionEffect(msgspec.Struct):
     exceptions: Annotated[
         tuple[str, ...], Meta(description="In words, what new hours did to cancelled and moved meetings.")
     ] = ()
+    past_meetings: PastMeetings = ()
 
 
 def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
@@ -59,7 +61,7 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
 
     def changed_meeting_records(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
         return tuple(
-            ChangedMeetings(room, summarize_meetings(dated_times, translate), _meeting_texts(dated_times))
+            ChangedMeetings(room, summarize_meetings(dated_times, translate), meeting_texts(dated_times.occurrences()))
             for room, dated_times in groups
         )
 
@@ -69,7 +71,9 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             transaction_id=effect.transaction_id,
             name=effect.name,
             moves=[
-                MovedMeetings(room, destination, dates_in_words(dated_times, translate), _meeting_texts(dated_times))
+                MovedMeetings(
+                    room, destination, dates_in_words(dated_times, translate), meeting_texts(dated_times.occurrences())
+                )
                 for room, destination, dated_times in effect.room_changes
             ],
             unplaced=effect.unplaced is not None,
@@ -77,6 +81,7 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             added=changed_meeting_records(effect.added),
             removed=changed_meeting_records(effect.removed),
             exceptions=tuple(exceptions_in_words(effect, translate)),
+            past_meetings=meeting_texts(effect.past),
         )
         for effect in effects
     ]
@@ -95,5 +100,5 @@ def effects_to_json(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
     return sections
 
 
-def _meeting_texts(dated_times: DatedTimes) -> tuple[str, ...]:
-    return tuple(dated_span_text((str(day), start, end)) for day, start, end in dated_times.occurrences())
+def meeting_texts(meetings: Iterable[Occurrence]) -> tuple[str, ...]:
+    return tuple(dated_span_text((str(day), start, end)) for day, start, end in meetings)

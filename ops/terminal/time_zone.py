@@ -12,6 +12,7 @@ from zoneinfo import ZoneInfo
 from nodes.config.today import current_time
 from ops.config.machine_zone import machine_uses_utc, machine_zone_name
 from ops.terminal.wrapping import echo
+from projections.rooms.domain.moment import Moment
 
 _configured: ZoneInfo | None = None
 
@@ -43,6 +44,10 @@ def now() -> datetime:
 
 def today() -> date:
     return now().date()
+
+
+def current_moment() -> Moment:
+    return Moment.of(now())
 
 
 def assume_display_zone(time: datetime) -> datetime:

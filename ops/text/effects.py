@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
 
 from ops.text.amendments import describe_times_by_pattern, detail_changes_in_words, enrollment_changes_in_words
-from ops.text.dates import dates_in_words
+from ops.text.dates import date_in_words, dates_in_words
+from ops.text.meeting_times import join_with_and
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings, RoomChange
+from projections.rooms.domain.term_calendar import Occurrence
+
+_NAMED_DAYS_MAX: Final = 3
 
 
 def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
@@ -41,10 +46,25 @@ def effect_sentences(effect: BookingEffect, translate: Translations) -> list[str
 
 
 def schedule_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
-    """Yield the phrases for changed values, and for the meetings that are removed or added."""
+    """Yield the phrases for the past, for changed values, and for the meetings that are removed or added."""
+    yield from altered_past_in_words(effect.past, translate)
     yield from enrollment_changes_in_words(effect.old_requirements, effect.requirements, translate)
     yield from detail_changes_in_words(effect.old_requirements, effect.requirements, translate)
     yield from meeting_changes_in_words(effect, translate)
+
+
+def altered_past_in_words(meetings: Sequence[Occurrence], translate: Translations) -> Iterator[str]:
+    """Yield a phrase that names the ended meetings that a change alters, if there are any."""
+    if meetings:
+        yield translate("effects.past", days=meeting_days_in_words(meetings, translate))
+
+
+def meeting_days_in_words(meetings: Sequence[Occurrence], translate: Translations) -> str:
+    """Name the days of some meetings: `October 7 and October 14`, or `9 days from October 7 to November 4`."""
+    days = [date_in_words(day, translate) for day in sorted({meeting.day for meeting in meetings})]
+    if len(days) <= _NAMED_DAYS_MAX:
+        return join_with_and(days, translate)
+    return translate("effects.many_days", number=len(days), first=days[0], last=days[-1])
 
 
 def meeting_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:

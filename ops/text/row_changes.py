@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from nodes.imports.requests import CrossListing
 from nodes.rooms.wire.schema import Res
 from ops.text.dates import requested_times_in_words
-from ops.text.effects import meeting_changes_in_words, move_in_words
+from ops.text.effects import altered_past_in_words, meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name
 from ops.text.refusals import ENGLISH, translate_refusal
 from ops.text.requests import room_counts_in_words
@@ -64,6 +64,7 @@ def meetings_in_words(row: PreviewRow, translate: Translations) -> Iterator[str]
     """Yield a phrase for each group of meetings that a changed row removes, adds or moves to another room."""
     for effect in row.effects:
         if effect.calendar is not None:
+            yield from altered_past_in_words(effect.past, translate)
             yield from meeting_changes_in_words(effect, translate)
             yield from (move_in_words(move, translate) for move in effect.moved if move.to)
 

@@ -147,3 +147,13 @@ def test_coordinator_undoes_an_import_from_its_result_or_the_log(api, writer, im
     assert timetable(api, writer.term) == before
     assert "Nothing is left" in coordinator.page(undo_url)
     assert f"{writer.term} 1" in operator.page("/registro?tipo=released")
+
+
+def test_api_undo_names_the_past_meetings_that_whole_term_changes(api, writer, monkeypatch):
+    import_id = writer.send_list([{"faculty": 1, "program": "Algebra", "hours": "Mo 8-10"}])["import_id"]
+    monkeypatch.setenv("AULARIO_NOW", "2026-09-02 12:00")
+    [whole] = writer.call("DELETE", f"/imports/{import_id}?dry_run=true&whole_term=true")["changes"]
+    [late] = writer.call("DELETE", f"/imports/{import_id}")["changes"]
+    assert (whole["past_meetings"], late["past_meetings"]) == (["2026-08-31 08:00-10:00"], [])
+    days = [api.get("/day", term=writer.term, date=day, room="A-1")["classes"] for day in ("2026-08-31", "2026-09-07")]
+    assert list(map(len, days)) == [1, 0]

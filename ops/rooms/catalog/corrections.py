@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import uuid
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 import click
@@ -27,6 +28,8 @@ from ops.services.correction_scope import InvalidCorrection
 from ops.services.corrections import CorrectionBuilder
 from ops.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.logged_settings import current_configuration
+from ops.terminal.account import invoking_user_name
+from ops.terminal.confirmation import ask_confirmation, yes_option
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import (
     NAME,
@@ -37,11 +40,22 @@ from ops.terminal.options import (
     require_valid_name,
 )
 from ops.terminal.output import JSON, TABLE, format_count, output_option, printable_text
+from ops.terminal.time_zone import current_moment
 from ops.terminal.wrapping import echo
-from ops.text.effects import effects_in_words
+from ops.text.actors import person_in_words
+from ops.text.effects import effects_in_words, meeting_days_in_words
 from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.moment import Moment
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
+from projections.rooms.queries.undo import (
+    MeetingsEnded,
+    UndoRefused,
+    inverse_of,
+    is_made_by,
+    last_correction,
+    meetings_ended_since,
+)
 
 
 class _CorrectionOptions(NamedTuple):
@@ -242,40 +256,61 @@ def _prompt_to_move_sections_back(draft: CorrectionDraft, cluster: ClusterOption
 
 @click.command()
 @click.argument("seq", type=click.IntRange(1), required=False)
+@click.option("--whole-term", "is_whole_term", is_flag=True, help="Also reverse it for meetings that have ended since.")
+@yes_option
 @_correction
-def undo(seq: int | None, options: _CorrectionOptions) -> None:
-    """Reverse the correction that is event SEQ of the log (default: your last correction).
+def undo(seq: int | None, is_whole_term: bool, yes: bool, options: _CorrectionOptions) -> None:
+    """Reverse the correction that is event SEQ of the log (default: your own last correction).
 
-    The reversal covers the same dates, even if some are over. It is a new correction, so it can be undone too. It is
-    refused if a later change conflicts with it.
+    Meetings that have ended since stay as they were. The reversal is a new correction, so it can be undone too.
+    It is refused if a later change conflicts with it. In a terminal, you must confirm the undo of someone else's.
 
     \b
     Examples:
       aulario room undo --reason "wrong room"
-      aulario room undo 1532 --reason "painting postponed"
+      aulario room undo 1532 --whole-term --reason "the painting never happened"
     """
     base = options.empty_correction(options.cluster.load_configuration().term)
+    # Only an operator's commands name an account in the log.
+    caller = invoking_user_name() if options.principal.kind == "operator" else Attribution()
+    now = None if is_whole_term else current_moment()
+    build_draft = partial(_draft_undo, seq=seq, base=base, caller=caller, now=now, options=options)
+    draft = build_draft_from_log(options.cluster, build_draft, is_retry=_is_retry(options))
+    if draft.question and sys.stdin.isatty() and not options.is_dry_run:
+        ask_confirmation(draft.question, yes)
+    submit_correction(draft, options.submission_options)
 
-    def build_undo_draft(history: RequestHistory) -> CorrectionDraft:
-        undone_seq = seq or last_correction(history, base.actor)
-        if undone_seq is None:
-            raise CommandExit(f"{base.actor} has made no correction; give the SEQ of the one to undo", REFUSED)
-        reason = pasteable_option("--reason", options.reason)
-        retry_command = pasteable_command(
-            "room undo", (undone_seq,), reason, *retry_options(base, options.submission_options)
-        )
-        try:
-            command = inverse_of(history, undone_seq, base.transaction_id, base.actor, base.reason)
-        except UndoRefused as refusal:
-            return CorrectionDraft.from_history(history, base, retry_command, str(refusal))
-        note = history.event_summary(undone_seq)
-        assert note is not None, "a correction is stored as a note"
-        echo(printable_text(f"undoing event {undone_seq} of {note.actor}: {dict(note.body)['reason']}"), err=True)
-        return CorrectionDraft.from_history(history, command, retry_command)
 
-    submit_correction(
-        build_draft_from_log(options.cluster, build_undo_draft, is_retry=_is_retry(options)), options.submission_options
-    )
+def _draft_undo(
+    history: RequestHistory,
+    seq: int | None,
+    base: CorrectPlacements,
+    caller: Attribution,
+    now: Moment | None,
+    options: _CorrectionOptions,
+) -> CorrectionDraft:
+    """Build the undo of event `seq`, or of the caller's last correction. Raise CommandExit if there is none."""
+    seq = seq or last_correction(history, base.actor, caller)
+    if seq is None:
+        who = f"{caller.name} ({base.actor})" if caller.name else base.actor
+        raise CommandExit(printable_text(f"{who} has made no correction; give the SEQ of the one to undo"), REFUSED)
+    flags = "--whole-term" if now is None else "", pasteable_option("--reason", options.reason)
+    retry_command = pasteable_command("room undo", (seq,), *flags, *retry_options(base, options.submission_options))
+    try:
+        command = inverse_of(history, seq, base.transaction_id, base.actor, base.reason, now)
+    except UndoRefused as refusal:
+        remedy = "; add --whole-term to change past meetings too" if isinstance(refusal, MeetingsEnded) else ""
+        return CorrectionDraft.from_history(history, base, retry_command, f"{refusal}{remedy}")
+    note = history.event_summary(seq)
+    assert note is not None, "a correction is stored as a note"
+    author = person_in_words(history, seq, ENGLISH) or note.actor
+    echo(printable_text(f"undoing event {seq} of {author}: {dict(note.body)['reason']}"), err=True)
+    if now is not None and (kept := meetings_ended_since(history, seq, now)):
+        days = meeting_days_in_words(kept, ENGLISH)
+        echo(f"note: the meetings on {days} stay as they were; --whole-term would change them too", err=True)
+    is_own = note.actor == base.actor and is_made_by(history, seq, caller)
+    draft = CorrectionDraft.from_history(history, command, retry_command)
+    return draft if is_own else draft._replace(question=f"Event {seq} is not your own change. Undo it?")
 
 
 def _is_retry(options: _CorrectionOptions) -> bool:

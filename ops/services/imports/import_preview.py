@@ -10,6 +10,8 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.requests import RequestImport
+from ops.terminal.time_zone import current_moment
+from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.planning.import_options import ImportOptions, ListContext
@@ -40,9 +42,14 @@ def preview_import(
     assert isinstance(machine, RoomsMachine)
     preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, config.faculty_names())
     deadline_s = time.process_time() + PLANNING_LIMIT_S
-    return preview.run(
+    result = preview.run(
         requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context
     )
+    now, rows = current_moment(), list(result.rows)
+    for index, row in enumerate(rows):
+        if row.effects:
+            rows[index] = row._replace(effects=tuple(with_altered_past(effect, now) for effect in row.effects))
+    return result._replace(rows=rows)
 
 
 def unreadable_row_sections(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:

@@ -35,8 +35,8 @@ class UndoStep(NamedTuple):
             return correction_request(command._replace(attribution=attribution))
         fields = command.transaction_id, command.faculty_id, command.reason
         if isinstance(command, Reinstate):
-            return ReinstateRequest(*fields, command.released_seq, attribution)
-        return ReleaseRequest(*fields, by_import=True, attribution=attribution)
+            return ReinstateRequest(*fields, command.released_seq, attribution, at=command.at)
+        return ReleaseRequest(*fields, by_import=True, attribution=attribution, at=command.at)
 
     def refused_changes(self, answer: object) -> list[ImportChange]:
         """Return the changes with their obstacle if `answer` is a refusal, and otherwise none."""
@@ -169,10 +169,12 @@ class _Attempt:
         self, changes: Sequence[ImportChange], actor: str
     ) -> Release | Reinstate | CorrectPlacements:
         first = changes[0]
-        if first.action == UndoAction.WITHDRAW:  # without a day, so that no past meeting of the wrong list remains
-            return Release(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, by_import=True)
+        if first.action == UndoAction.WITHDRAW:
+            return Release(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, by_import=True, at=first.at)
         if first.action == UndoAction.REINSTATE:
-            return Reinstate(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, first.released_seq)
+            return Reinstate(
+                first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, first.released_seq, at=first.at
+            )
         correction = CorrectPlacements(str(uuid4()), self._term, actor, IMPORT_UNDONE)
         if first.action == UndoAction.DISMISS:
             return correction._replace(dismisses=tuple((item.faculty_id, item.transaction_id) for item in changes))

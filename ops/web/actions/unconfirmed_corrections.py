@@ -16,7 +16,6 @@ from nodes.rooms.wire.schema import Res
 from ops.services.correction_effects import require_previewed_outcome
 from ops.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
 from ops.services.term_dates import find_term_calendar
-from ops.terminal.time_zone import today
 from ops.text.corrections import section_state_in_words
 from ops.web.actions.commands import CHANGED, refusal_if_too_large
 from ops.web.actions.dry_runs import dry_run_in_child
@@ -46,7 +45,8 @@ class CorrectionOrigin(NamedTuple):
     """Where a correction was entered: its kind, the rooms, section or event for its title, and the page's URL.
 
     `panel_url` is set if it started from a booking's page, and leads to that page after the change.
-    `previous_panel_url` leads to it before the change, and so after an undo.
+    `previous_panel_url` leads to it before the change, and so after an undo. The preview of an undo shows `notes`,
+    and links to `whole_term_url` if it leaves ended meetings alone.
     """
 
     kind: str
@@ -54,6 +54,8 @@ class CorrectionOrigin(NamedTuple):
     url: str
     panel_url: str = ""
     previous_panel_url: str = ""
+    notes: tuple[str, ...] = ()
+    whole_term_url: str = ""
 
 
 @dataclass(slots=True)
@@ -94,7 +96,7 @@ class CorrectionPreviews:
         history = self._history
         seq, calendar = history.seq, find_term_calendar(history, command.term, {})
         old_sections = sections_in_correction(history, command) if command.term in history.terms else {}
-        result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head, today())
+        result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head)
         if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
         if (answer := result.refusal) is not None:

@@ -24,12 +24,11 @@ from projections.rooms.domain.requested_dates import (
     spans_outside,
     stated_range,
     week_numbering_calendar,
-    weekly_summary,
-    with_schedule,
     without_meetings,
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.series import Series, dated_span_of, occurrence_of, whole_days_within
+from projections.rooms.domain.series_requirements import with_series, without_dates
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
     Occurrence,
@@ -100,45 +99,11 @@ def _with_seats(
     return requirements._replace(seats=steps[-1][1], earlier_seats=changes)
 
 
-def _without_dates(requirements: Requirements) -> Requirements:
-    return requirements._replace(
-        skips_breaks=False, schedule=(), since="", first="", last="", dates=(), cancelled=(), series=()
-    )
-
-
 def _series_of(requirements: Requirements, term_calendar: TermCalendar | None) -> Series:
     calendar = week_numbering_calendar(requirements, term_calendar)
     if calendar is None:
         raise InvalidDates("the term has no dates yet; set them first")
     return Series.of(requirements, calendar)
-
-
-def _with_series(stated: Requirements, series: Series) -> Requirements:
-    """Return requirements with the schedule of `series`. `stated` has its first day, last day and weeks."""
-    spans, dates = series.to_schedule(), series.irregular_meetings
-    if not spans:
-        raise InvalidDates(f"there would be no meeting{stated.times_suffix}")
-    if series.skips_breaks or not dates:
-        regular_days = {meeting.day for meeting in series.occurrences(series.regular_spans)}
-        missing = (*series.cancelled_meetings, *series.moved_meetings.values())
-        cancelled = sorted({str(meeting.day) for meeting in missing if meeting.day not in regular_days})
-        new = stated._replace(
-            hours=series.latest_hours or stated.hours,
-            dates=tuple(map(dated_span_of, dates)),
-            cancelled=tuple(cancelled),
-        )
-    elif series.pattern and len(series.meetings) > DATES_MAX:  # an older series that names weeks, and meets in breaks
-        new = stated._replace(dates=())
-    else:
-        # Outside a series, `dates` must list all meetings.
-        series = series.as_dates() if series.pattern else series
-        spans = series.to_schedule()
-        hours, weeks = weekly_summary(spans)
-        dates_listed = tuple(map(dated_span_of, series.irregular_meetings))
-        new = _without_dates(stated)._replace(hours=hours, weeks=weeks, dates=dates_listed)
-    new = with_schedule(new, spans, series.skips_breaks)
-    is_implied = Series.from_schedule(new, series.calendar) == series
-    return new._replace(series=() if is_implied else series.to_stored())
 
 
 def _with_restored_meetings(
@@ -147,7 +112,7 @@ def _with_restored_meetings(
     series = _series_of(old, calendar)
     for day, start, end in meetings:
         series = series.restore(Occurrence(day_in_term(day, series.calendar), start, end))
-    return _with_series(old, series)
+    return with_series(old, series)
 
 
 def _with_replaced_meetings(
@@ -158,7 +123,7 @@ def _with_replaced_meetings(
     calendar, removed = series.calendar, series.meetings_during(scope.times)
     if len(removed) == len(series.meetings):
         if dates:
-            return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
+            return resolve_dates(without_dates(old)._replace(dates=tuple(dates)), term_calendar)
         if not old.hours:
             raise InvalidDates("this would cancel every meeting; release the allocation instead")
         return without_meetings(old, calendar)._replace(series=series.pause(scope.times).to_stored())
@@ -173,7 +138,7 @@ def _with_replaced_meetings(
     moved = series.moved_meetings
     originals = {meeting: moved.get(meeting, meeting) for meeting in removed}
     stated, series = _without_meetings_in(old, series, scope)
-    return _with_series(stated, series.with_replacement_meetings(originals, map(occurrence_of, dates)))
+    return with_series(stated, series.with_replacement_meetings(originals, map(occurrence_of, dates)))
 
 
 def _without_meetings_in(stated: Requirements, series: Series, scope: DateScope) -> tuple[Requirements, Series]:
@@ -236,7 +201,7 @@ def _with_changed_series(
         # Days that are added before the scope never had the old hours.
         if amendment.hours and (added_past_days := series.days - old_days - scope.times):
             series = series.with_hours(amendment.hours, added_past_days)
-    return _with_series(target, _with_rule_for_breaks(series, target, scope))
+    return with_series(target, _with_rule_for_breaks(series, target, scope))
 
 
 def _with_replaced_times(
@@ -250,7 +215,7 @@ def _with_replaced_times(
     if scope.times != ALWAYS:
         raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
     target = _stated_series_values(old, amendment, range_fields)
-    target = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
+    target = without_dates(target)._replace(skips_breaks=target.skips_breaks)
     return resolve_dates(target._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
 
 
@@ -314,5 +279,5 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):
         raise OtherWeekdays("the new hours fall on other weekdays than these dates; give the new dates instead")
     if series.pattern and scope.first != scope.last:
-        return _with_series(old, series.with_hours(hours, scope.times))
+        return with_series(old, series.with_hours(hours, scope.times))
     return _with_replaced_meetings(old, list(map(dated_span_of, meetings)), scope, series.calendar)

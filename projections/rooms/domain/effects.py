@@ -16,7 +16,8 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements, display_name
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.tuple_compatibility import added_fields
 
 
 class BookingState(NamedTuple):
@@ -66,10 +67,12 @@ class RoomChange(NamedTuple):
     when: DatedTimes
 
 
+@added_fields("past")
 class BookingEffect(NamedTuple):
     """What an operation does to one booking. A meeting that gets another time is both removed and added.
 
     `unplaced` and `over_capacity` describe the booking afterwards, without the past meetings that stay as they were.
+    `past` lists the meetings that it alters although they had ended (`ended_meetings.with_altered_past`).
     """
 
     faculty_id: int
@@ -83,6 +86,7 @@ class BookingEffect(NamedTuple):
     moved: Sequence[RoomChange]
     unplaced: DatedTimes | None
     over_capacity: Sequence[str]
+    past: tuple[Occurrence, ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from projections.rooms import events
 from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between
+from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -297,4 +298,4 @@ class Step(NamedTuple):
             booking.to_state() if booking.confirmed_seq else booking.to_state()._replace(released=ALWAYS)
             for booking in self
         )
-        return effect_between(before, after, today)
+        return with_altered_past(effect_between(before, after, today), self.after.history.moment(self.seq))

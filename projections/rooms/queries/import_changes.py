@@ -7,11 +7,19 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, PlacementChange
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.effects import BookingState, effect_between
+from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.partial_undo import keep_ended_meetings, without_changes_during
+from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Placements
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import DISMISSED, Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
-from projections.rooms.queries.undo import UndoRefused, build_reversal_to_event
+from projections.rooms.queries.undo import UndoRefused, build_reversal_to_state, state_in_current_term
 
 
 class UndoAction(StrEnum):
@@ -33,8 +41,10 @@ class Obstacle(StrEnum):
     PREDECESSOR_BLOCKED = "predecessor_blocked"
     SUCCESSOR_STAYS = "successor_stays"
     REFUSED = "refused"
+    MEETINGS_ENDED = "meetings_ended"
 
 
+@added_fields("at", "past", "kept")
 class ImportChange(NamedTuple):
     """One change of an import that has not been undone.
 
@@ -43,6 +53,8 @@ class ImportChange(NamedTuple):
     - `released_seq`: the release to reverse
     - `amendment`, `moves`: the correction that reverses the import's corrections
     - `current`, `former`: the placements before and after that correction
+    - `at`: the periods to which a withdrawal or a reinstatement is limited
+    - `past`, `kept`: the ended meetings that the undo alters, and those that only a whole undo would alter
     """
 
     action: UndoAction
@@ -57,15 +69,23 @@ class ImportChange(NamedTuple):
     moves: tuple[Change | PlacementChange, ...] = ()
     current: Placements = ()
     former: Placements = ()
+    at: tuple[Period, ...] | None = None
+    past: tuple[Occurrence, ...] = ()
+    kept: tuple[Occurrence, ...] = ()
 
 
+@added_fields("needs_upgrade")
 class ImportChanges(NamedTuple):
-    """The changes that are left to undo. `first_seq` is the import's first event."""
+    """The changes that are left to undo. `first_seq` is the import's first event.
+
+    `needs_upgrade` means that they alter meetings that have ended since, because the log's format level is too low.
+    """
 
     import_id: str
     term: str
     first_seq: int
     changes: Sequence[ImportChange]
+    needs_upgrade: bool = False
 
     @property
     def faculty_ids(self) -> set[int]:
@@ -88,9 +108,16 @@ def last_import(history: RequestHistory) -> str | None:
     return None
 
 
-def import_changes(history: RequestHistory, import_id: str) -> ImportChanges:
-    """Return what an import changed and no undo has reversed yet. Raises UndoRefused."""
-    reader = _ImportReader(history, import_id)
+def import_changes(
+    history: RequestHistory, import_id: str, now: Moment | None = None, *, whole_term: bool = False
+) -> ImportChanges:
+    """Return what an import changed and no undo has reversed yet. Raises UndoRefused.
+
+    With `now`, the reversal leaves alone the meetings that have ended since the import, unless `whole_term` is set or
+    the log's format level is too low for that.
+    """
+    can_keep_past = history.directory.format_level >= MOMENTS_LEVEL
+    reader = _ImportReader(history, import_id, now, keeps_past=can_keep_past and not whole_term)
     rows = {step.after.row for seq in reader.seqs for step in history.steps_at(seq) if step.kind != DISMISSED}
     if not rows:
         raise UndoRefused(f"the log has no change of an import with the id {import_id}")
@@ -98,14 +125,17 @@ def import_changes(history: RequestHistory, import_id: str) -> ImportChanges:
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
     changes = [change for row in sorted(rows) for change in reader.changes_of(history.booking(row))]
-    return ImportChanges(import_id, term.name, min(reader.seqs), changes)
+    first_seq = min(reader.seqs)
+    began = history.moment(first_seq)
+    is_late = any(Moment(meeting.day, meeting.end) > began for change in changes for meeting in change.past)
+    return ImportChanges(import_id, term.name, first_seq, changes, is_late and not (can_keep_past or whole_term))
 
 
 class _ImportReader:
     """Compare the requests of one import with their current state."""
 
-    def __init__(self, history: RequestHistory, import_id: str) -> None:
-        self._history = history
+    def __init__(self, history: RequestHistory, import_id: str, now: Moment | None, *, keeps_past: bool) -> None:
+        self._history, self._now, self._keeps_past = history, now, keeps_past
         self.seqs: set[int] = set()
         self._undo_seqs: set[int] = set()
         for seq, attribution in history.attributed_events():
@@ -128,17 +158,60 @@ class _ImportReader:
         if ended_seq in self.seqs:
             is_booked_again = not self._sections_booked_since_import.isdisjoint(_section_keys(booking))
             obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
-            yield _build_change(UndoAction.REINSTATE, booking, obstacle)._replace(released_seq=ended_seq)
+            change = _build_change(UndoAction.REINSTATE, booking, obstacle)._replace(released_seq=ended_seq)
+            yield self._limit_release_change(change, booking, ended_seq)
         first_seq = next((seq for seq in booking.revision_seqs if seq in self.seqs), None)
         if first_seq is None or not self._undo_seqs.isdisjoint(booking.revision_seqs):
             return
         if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since_import(booking):
             yield _build_change(UndoAction.REVERSE, booking, Obstacle.CHANGED_SINCE)
             return
-        amendment, moves = build_reversal_to_event(self._history, booking.row, first_seq - 1)
+        yield from self._reversal_of_corrections(booking, first_seq)
+
+    def _period_since(self, booking: Booking, seq: int) -> Times:
+        """Return the times since event `seq` whose meetings the undo leaves alone."""
+        return times_between(self._history.moment(seq), self._now, booking.calendar) if self._keeps_past else NEVER
+
+    def _reversal_of_corrections(self, booking: Booking, first_seq: int) -> Iterator[ImportChange]:
+        change, current = _build_change(UndoAction.REVERSE, booking), booking.to_state()
+        former = state_in_current_term(booking.at(first_seq - 1))
+        try:
+            target = keep_ended_meetings(former, current, self._period_since(booking, first_seq))
+        except InvalidDates:
+            yield self._with_past(change._replace(obstacle=Obstacle.MEETINGS_ENDED), current, current, former)
+            return
+        amendment, moves = build_reversal_to_state(booking, target)
+        change = self._with_past(change, current, target, former)
         if amendment is not None or moves:
-            change, former = _build_change(UndoAction.REVERSE, booking), booking.at(first_seq - 1).placements
-            yield change._replace(amendment=amendment, moves=moves, current=booking.placements, former=former)
+            yield change._replace(
+                amendment=amendment, moves=moves, current=booking.placements, former=target.placements
+            )
+        elif change.kept:
+            yield change._replace(obstacle=Obstacle.MEETINGS_ENDED)
+
+    def _limit_release_change(self, change: ImportChange, booking: Booking, seq: int) -> ImportChange:
+        """Limit a withdrawal or a reinstatement to the meetings that have not ended since event `seq`."""
+        if change.obstacle is not None or self._now is None:
+            return change
+        current = booking.to_state()
+        whole = current._replace(released=ALWAYS if change.action == UndoAction.WITHDRAW else NEVER)
+        ended = meetings_ending_in(booking.hours, self._period_since(booking, seq))
+        if not (ended := ended & (current.meetings | whole.meetings)):
+            return self._with_past(change, current, whole, whole)
+        target = current._replace(released=(whole.released - ended) | (current.released & ended))
+        if not target.meetings:
+            return self._with_past(change._replace(obstacle=Obstacle.MEETINGS_ENDED), current, current, whole)
+        return self._with_past(change._replace(at=(ALWAYS - ended).periods()), current, target, whole)
+
+    def _with_past(
+        self, change: ImportChange, current: BookingState, target: BookingState, whole: BookingState
+    ) -> ImportChange:
+        """Record the ended meetings that differ in the undo's `target`, and in that of a `whole` undo."""
+        if self._now is None:
+            return change
+        past = altered_past_meetings(effect_between(current, target), self._now)
+        kept = [] if target is whole else altered_past_meetings(effect_between(target, whole), self._now)
+        return change._replace(past=tuple(past), kept=tuple(kept))
 
     def _is_changed_since_import(self, booking: Booking) -> bool:
         """Return whether a booking differs from how the import left it. A change that was undone does not count."""
@@ -146,7 +219,10 @@ class _ImportReader:
         if any(own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs for seq in booking.revision_seqs):
             return True
         imported = booking.at(own_seqs[-1])
-        return imported.parameters != booking.parameters or set(imported.placements) != set(booking.placements)
+        if imported.parameters == booking.parameters and set(imported.placements) == set(booking.placements):
+            return False
+        earlier = state_in_current_term(imported)
+        return without_changes_during(booking.to_state(), earlier, self._period_since(booking, own_seqs[0])) != earlier
 
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
         history, ended_seq = self._history, booking.ended_seq
@@ -159,7 +235,8 @@ class _ImportReader:
         origin = booking.at(0).origin
         # An origin names each earlier request by the event that confirmed it.
         seqs = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
-        yield change._replace(replaces=tuple(old.number for old in map(history.booking_of_event, seqs) if old))
+        change = change._replace(replaces=tuple(old.number for old in map(history.booking_of_event, seqs) if old))
+        yield self._limit_release_change(change, booking, booking.number)
 
 
 def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | None = None) -> ImportChange:

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.partial_undo import keep_ended_meetings, without_changes_during
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import (
     Move,
     Placement,
@@ -20,12 +25,13 @@ from projections.rooms.domain.placements import (
     times_in_room,
 )
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, is_weekly, times_within_term
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
 from projections.rooms.history.booking import DISMISSED, Booking, Step
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import effects_of_event
 
 
 class UndoRefused(ValueError):
@@ -36,48 +42,106 @@ class UndoRefused(ValueError):
         self.conflict = conflict
 
 
+class MeetingsEnded(UndoRefused):
+    """Raised if a correction can be undone only together with meetings that have ended since."""
+
+
+_ClosureScopes: TypeAlias = Mapping[int, tuple[bool, Times]]
+"""For each room, whether undo closes or reopens it, and at which times."""
+
+
 class _Reversal(NamedTuple):
-    """What undo does to one allocation, and the times and placements that it has afterwards."""
+    """A booking, the state that undo gives it, and the moves that follow its amendment."""
 
     booking: Booking
-    amendment: Amendment | None
+    target: BookingState
     moves: list[Move]
-    hours: Hours
-    placements: Placements
+
+    @property
+    def hours(self) -> Hours:
+        return self.target.requirements.times
+
+    @property
+    def amendment(self) -> Amendment | None:
+        key, current, wanted = self.booking.key, self.booking.requirements, self.target.requirements
+        if current == wanted:
+            return None
+        _, _, seats, hours, weeks, other_fields = all_fields(Amended.from_difference(key, current, wanted))
+        return Amendment(*key, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
 
 
-def last_correction(history: RequestHistory, actor: str | None = None) -> int | None:
-    """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`."""
-    notes = ((seq, history.event_summary(seq)) for seq in range(history.seq, 0, -1))
-    return next(
-        (seq for seq, note in notes if note and note.type == Corrected.__name__ and actor in (None, note.actor)), None
-    )
+def last_correction(history: RequestHistory, actor: str | None = None, person: Attribution | None = None) -> int | None:
+    """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`, and of one person."""
+    for seq in range(history.seq, 0, -1):
+        note = history.event_summary(seq)
+        if note is None or note.type != Corrected.__name__ or actor not in (None, note.actor):
+            continue
+        if person is None or is_made_by(history, seq, person):
+            return seq
+    return None
 
 
-def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: str, reason: str) -> CorrectPlacements:
-    """Return the command that reverses the `Corrected` event `seq`, with explicit rooms. Raises UndoRefused."""
+def is_made_by(history: RequestHistory, seq: int, person: Attribution) -> bool:
+    """Return whether the log names this person for an event. Before its activation, it tells only keys apart."""
+    author = history.attribution(seq) or Attribution()
+    return (author.name, author.via) == (person.name, person.via) or not history.directory.is_active
+
+
+def meetings_ended_since(history: RequestHistory, seq: int, now: Moment) -> list[Occurrence]:
+    """Return the meetings that event `seq` changed in advance, and that have ended by `now`."""
+    meetings: set[Occurrence] = set()
+    for effect in effects_of_event(history, seq):
+        meetings.update(set(altered_past_meetings(effect, now)).difference(effect.past))
+    return sorted(meetings)
+
+
+def inverse_of(
+    history: RequestHistory, seq: int, transaction_id: str, actor: str, reason: str, now: Moment | None = None
+) -> CorrectPlacements:
+    """Return the command that reverses the `Corrected` event `seq`, with explicit rooms. Raises UndoRefused.
+
+    With `now`, it leaves alone the meetings that have ended since that event.
+    """
     note = history.event_summary(seq) if 0 < seq <= history.seq else None
     if note is None or note.type != Corrected.__name__:
         raise UndoRefused(f"event {seq} is not a correction")
     term = history.terms[dict(note.body)["term"]]
     if term.closed_seq is not None:
         raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
-    reversals = [_build_reversal(step) for step in history.steps_at(seq) if step.kind != DISMISSED]
-    current_closures, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
+    base = CorrectPlacements(transaction_id, term.name, actor, reason)
+    period = times_between(history.moment(seq), now, term.calendar_at(history.seq))
+    steps = [step for step in history.steps_at(seq) if step.kind != DISMISSED]
+    whole_reversals = [_build_reversal(step, period) for step in steps]
+    whole_scopes = _closure_reversal(term, seq, history.seq)
+    _check_room_positions_unchanged(term, seq, whole_scopes)
+    whole_command = _build_command(base, term.catalog, whole_reversals, whole_scopes)
+    _check_week_numbers(history, term, seq, whole_command)
+    try:
+        reversals = [_without_ended_meetings(reversal, period) for reversal in whole_reversals]
+    except InvalidDates as error:
+        raise MeetingsEnded(f"event {seq} cannot be undone without the meetings that have ended: {error}") from None
+    for step, reversal in zip(steps, reversals, strict=True):
+        _check_capacity(step.after, reversal.booking, reversal.moves)
+    scopes = _without_use_during(history, term, whole_scopes, period)
+    current_closures = term.closures_at(history.seq)
     closures = {
         room: current_closures.get(room, NEVER) | scope if is_closing else current_closures.get(room, NEVER) - scope
         for room, (is_closing, scope) in scopes.items()
     }
-    _check_room_positions_unchanged(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
+    command = _build_command(base, term.catalog, reversals, scopes)
+    if command == base != whole_command:
+        raise MeetingsEnded(f"all meetings that event {seq} changed have ended")
+    return command
+
+
+def _build_command(
+    base: CorrectPlacements, catalog: Catalog, reversals: Sequence[_Reversal], scopes: _ClosureScopes
+) -> CorrectPlacements:
     changes = tuple(change for reversal in reversals for change in _reversal_changes(reversal))
     amendments = tuple(reversal.amendment for reversal in reversals if reversal.amendment is not None)
-    closes, reopens, room_periods = _closure_fields(term.catalog, scopes)
-    command = CorrectPlacements(
-        transaction_id,
-        term.name,
-        actor,
-        reason,
+    closes, reopens, room_periods = _closure_fields(catalog, scopes)
+    return base._replace(
         closes=closes,
         reopens=reopens,
         changes=changes,
@@ -85,12 +149,39 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
         exact=bool(amendments),
         closures=room_periods,
     )
-    _check_week_numbers(history, term, seq, command)
-    return command
+
+
+def _without_ended_meetings(reversal: _Reversal, period: Times) -> _Reversal:
+    """Limit a reversal to the meetings that did not end in `period`. Raises InvalidDates."""
+    if not period:
+        return reversal
+    target = keep_ended_meetings(reversal.target, reversal.booking.to_state(), period)
+    return _reversal_to(reversal.booking, target)
+
+
+def _without_use_during(
+    history: RequestHistory, term: TermRoomHistory, scopes: _ClosureScopes, period: Times
+) -> _ClosureScopes:
+    """Let a room that is closed again stay open from the first to the last meeting that ended in it in `period`."""
+    calendar, catalog, limited_scopes = term.calendar_at(history.seq), term.catalog, dict(scopes)
+    for room, (is_closing, scope) in scopes.items():
+        if calendar is None or not (is_closing and period):
+            continue
+        positions = [position for position, parts in enumerate(catalog.bits) if parts >> room & 1]
+        meetings = []
+        for booking in history.bookings_in_rooms(term, positions):
+            placements = booking.past_placements if booking.ended_seq else booking.placements
+            times = union(times_in_room(placements, position) for position in positions) & scope
+            meetings += booking.dated_times(times & meetings_ending_in(booking.hours, period)).occurrences()
+        if meetings:
+            first, last = min(meetings), max(meetings, key=lambda meeting: (meeting.day, meeting.end))
+            used = times_between(Moment(first.day, first.start), Moment(last.day, last.end), calendar)
+            limited_scopes[room] = is_closing, scope - used
+    return limited_scopes
 
 
 def _closure_fields(
-    catalog: Catalog, scopes: Mapping[int, tuple[bool, Times]]
+    catalog: Catalog, scopes: _ClosureScopes
 ) -> tuple[tuple[str, ...], tuple[str, ...], tuple[RoomPeriod, ...]]:
     """Return the rooms to close and to reopen for the whole term, and the periods for all other rooms."""
     closes, reopens, room_periods = [], [], []
@@ -117,21 +208,23 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
 def build_reversal_to_event(
     history: RequestHistory, row: int, seq: int
 ) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
-    """Return the amendment and changes of an exact correction that returns a request to its state after event `seq`."""
-    old, current = history.booking(row, seq), history.booking(row)
-    placements = reschedule_placements(current.placements, current.hours, old.hours)
-    departures = _subtract_placements(placements, old.placements)
-    moves = list(_pair_into_moves(departures, _subtract_placements(old.placements, placements)))
-    amendment = _amendment_between(current, old)
-    return amendment, tuple(_reversal_changes(_Reversal(current, amendment, moves, old.hours, old.placements)))
+    """Like `build_reversal_to_state`, for the state after event `seq`. Kept for backward compatibility."""
+    return build_reversal_to_state(history.booking(row), history.booking(row, seq).to_state())
 
 
-def _amendment_between(current: Booking, wanted: Booking) -> Amendment | None:
-    if current.requirements == wanted.requirements:
-        return None
-    difference = Amended.from_difference(current.key, current.requirements, wanted.requirements)
-    _, _, seats, hours, weeks, other_fields = all_fields(difference)
-    return Amendment(*current.key, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
+def build_reversal_to_state(
+    booking: Booking, target: BookingState
+) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
+    """Return the amendment and changes of an exact correction that gives a booking this state."""
+    reversal = _reversal_to(booking, target)
+    return reversal.amendment, tuple(_reversal_changes(reversal))
+
+
+def _reversal_to(booking: Booking, target: BookingState) -> _Reversal:
+    placements = reschedule_placements(booking.placements, booking.hours, target.requirements.times)
+    departures = _subtract_placements(placements, target.placements)
+    moves = list(_pair_into_moves(departures, _subtract_placements(target.placements, placements)))
+    return _Reversal(booking, target, moves)
 
 
 def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
@@ -154,14 +247,16 @@ def _subtract_placements(placements: Placements, excluded_placements: Placements
     return [placement for placement in differences if placement.times]
 
 
-def _build_reversal(step: Step) -> _Reversal:
+def _build_reversal(step: Step, period: Times) -> _Reversal:
+    """Reverse a step on all its dates. Later changes of the meetings that ended in `period` are no conflict."""
     old, new = step
-    current = new.at(new.history.seq)
-    if current.ended_seq:
-        raise _conflict_error(step.seq, current.ended_seq, f"released {current.name}")
-    conflict = _conflict_error(step.seq, current.revision_seqs[-1], f"changed {current.name} again")
+    booking = new.at(new.history.seq)
+    if booking.ended_seq:
+        raise _conflict_error(step.seq, booking.ended_seq, f"released {booking.name}")
+    conflict = _conflict_error(step.seq, booking.revision_seqs[-1], f"changed {booking.name} again")
+    current = without_changes_during(booking.to_state(), state_in_current_term(new), period)
     if (
-        current.hours != new.hours
+        current.requirements.times != new.hours
         or (old.requirements != new.requirements and current.requirements != new.requirements)
         or (old.hours != new.hours and current.placements != new.placements)
     ):
@@ -179,8 +274,16 @@ def _build_reversal(step: Step) -> _Reversal:
         )
         if is_refilled or (destination is not None and times_in_room(current_placements, destination).overlaps(times)):
             raise conflict
-    _check_capacity(new, current, moves)
-    return _Reversal(current, _amendment_between(new, old), moves, old.hours, apply_moves(current_placements, moves))
+    requirements = current.requirements if old.requirements == new.requirements else old.requirements
+    target = current._replace(requirements=requirements, placements=apply_moves(current_placements, moves))
+    return _Reversal(booking, target, moves)
+
+
+def state_in_current_term(booking: Booking) -> BookingState:
+    """Return an earlier state of a booking with the term's present dates and rooms, so that it can be compared."""
+    return booking.to_state()._replace(
+        catalog=booking.term.catalog, calendar=booking.term.calendar_at(booking.history.seq)
+    )
 
 
 def _check_capacity(corrected: Booking, current: Booking, moves: Iterable[Move]) -> None:
@@ -218,8 +321,8 @@ def _pair_into_moves(departures: list[Placement], arriving: list[Placement]) -> 
     )
 
 
-def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int, tuple[bool, Times]]:
-    """Return, for each room that the event closed or reopened, whether undo closes it and at which times."""
+def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> _ClosureScopes:
+    """Return what undo does to each room that the event closed or reopened."""
     old_closures, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
     for _, room, times, _, is_closing in (change for change in term.closure_changes if change.seq == seq):
         scope = times - old_closures.get(room, NEVER) if is_closing else old_closures[room] - times
@@ -250,7 +353,7 @@ def _check_rooms(
     for reversal in reversals:
         needed_rooms += [(move.to, move.times, reversal.hours) for move in reversal.moves if move.to is not None]
         if reversal.amendment is not None:
-            needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
+            needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.target.placements]
     reversed_rows = {reversal.booking.row for reversal in reversals}
     holders = sorted(holder for holder in history.room_occupants(term, history.seq) if holder.row not in reversed_rows)
     closed_times = {**term.closures_at(history.seq), **closures}

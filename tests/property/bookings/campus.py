@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from datetime import date
+from datetime import date, datetime, time
 from functools import lru_cache
 from itertools import pairwise
 from typing import Any, NamedTuple
@@ -15,12 +15,13 @@ from ops.services.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import VerifiedReplay
-from tests.property.bookings.model import DAYS, LABS, MINUTES, SEATS, Meeting, weekly
+from tests.property.bookings.model import DAYS, LABS, MINUTES, SEATS, Meeting, Term, weekly
 from tests.unit.rooms.driver import Driver
 
 OPERATOR = "operator:ana"
@@ -52,7 +53,14 @@ class Campus:
         self.history = self.replay.history
         self.exchanges = []
         self._ids = 0
-        self._start(RoomsMachine(CATALOG, calendars=CONFIGURED_DATES, today=lambda _: self.today))
+        self._start(
+            RoomsMachine(
+                CATALOG,
+                calendars=CONFIGURED_DATES,
+                today=lambda _: self.today,
+                local_time=lambda _: datetime.combine(self.today, time()),
+            )
+        )
 
     def send(self, command):
         """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""
@@ -178,6 +186,31 @@ def stored_section(section, term, requirements):
     )
     listed = {Meeting(day_of(day), start, end) for day, start, end in requirements.dates}
     return stated.as_stored_without_series(term, meetings, listed, map(day_of, requirements.cancelled))
+
+
+def section_as_stored(section, requirements, calendar):
+    """Return the model's section for a series whose parts the model does not predict, by reading them."""
+    series = Series.of(requirements, calendar)
+
+    def days_of(times):
+        return frozenset(meeting.day for meeting in series.occurrences(times.spans)).intersection(DAYS)
+
+    def meeting_set(occurrences):
+        return frozenset(Meeting(*occurrence) for occurrence in occurrences if occurrence.day in DAYS)
+
+    stated = stored_section(section, Term(calendar.first, calendar.last, ()), requirements)
+    return replace(
+        stated,
+        seats={day: requirements.seats_on(day) for day in DAYS},
+        skips_breaks=series.skips_breaks,
+        pattern=meeting_set(series.occurrences(series.pattern)),
+        running=days_of(series.days),
+        paused=days_of(series.paused),
+        restored_days=days_of(series.restored),
+        exceptions={Meeting(*key): actual and Meeting(*actual) for key, actual in series.exceptions.items()},
+        added=meeting_set(series.added),
+        cancelled_dates=meeting_set(series.cancelled_dates),
+    )
 
 
 def split(day, start, end):

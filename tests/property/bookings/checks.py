@@ -11,7 +11,7 @@ from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.pending_decisions import pending_decisions
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.timetable import weekly_timetable
-from tests.property.bookings.campus import WEEKDAYS, meetings_of, rooms_of
+from tests.property.bookings.campus import WEEKDAYS, meetings_of, rooms_of, section_as_stored
 from tests.property.bookings.model import ALL_WEEK, Meeting, facts, weekly
 
 
@@ -84,11 +84,47 @@ def check_past(before, model, stated_days):
         assert not past, f"the past of {name} has changed on {min(past)}"
 
 
-def check_closures(campus, model, term):
+def check_named_past(effects, before, model, subject):
+    """Check that a command names exactly the meetings of earlier days whose rooms or enrollment it changes."""
+    for effect in effects:
+        name = effect.transaction_id
+        old, new = before.sections[name], model.sections[name]
+        changed = {meeting for meeting, _ in before.rooms[name].items() ^ model.rooms[name].items()}
+        changed |= {meeting for meeting in model.rooms[name] if old.seats[meeting.day] != new.seats[meeting.day]}
+        expected = {meeting for meeting in changed if meeting.day < model.today and not new.is_all_week}
+        named = {Meeting(*occurrence) for occurrence in effect.past}
+        if new.is_released:  # nothing lists a past meeting that had no room
+            named, expected = ({one for one in each if before.rooms[name].get(one)} for each in (named, expected))
+        assert_same(named, expected, f"the past meetings that {subject} names for {name}")
+
+
+def read_late_undo(campus, before, model, kept_days):
+    """Check that an undo has its whole effect, which `model` holds, except on `kept_days`. Then update the model."""
+    for name in model.active():
+        whole, current = model.sections[name], before.sections[name]
+        if whole is current or whole.is_all_week:
+            continue
+        expected = {(one, whole.seats[one.day]) for one in model.meetings(name) if one.day not in kept_days}
+        expected |= {(one, current.seats[one.day]) for one in before.meetings(name) if one.day in kept_days}
+        section = section_as_stored(whole, campus.booking(name).requirements, campus.calendar(whole.term))
+        model.sections[name] = section
+        actual = {(meeting, section.seats[meeting.day]) for meeting in model.meetings(name)}
+        assert_same(actual, expected, f"the meetings of {name} after a late undo")
+    for term, closed in model.closed.items():
+        # A room that is closed again may stay open on those days, because it was in use.
+        optional = {fact for fact in closed - before.closed[term] if fact[1] in kept_days}
+        model.closed[term] = closed - (optional - _closed_facts(campus, term))
+
+
+def _closed_facts(campus, term):
     closed = set()
     for closure in PlacementQuery(campus.history, term).closures():
         closed.update(*(facts(closure.room, meeting) for meeting in meetings_of(closure.when, True)))
-    assert_same(closed, model.closed_facts(term), f"the closures of {term}")
+    return closed
+
+
+def check_closures(campus, model, term):
+    assert_same(_closed_facts(campus, term), model.closed_facts(term), f"the closures of {term}")
 
 
 def check_today(campus, model, term):

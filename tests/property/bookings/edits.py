@@ -25,7 +25,7 @@ REQUESTS = {"new_series": 6, "new_part_term": 3, "new_dates": 1}
 EDITS = {
     "amend_hours": 8, "amend_weeks": 1.5, "amend_first_or_last": 3, "amend_seats": 0.5, "move": 1.5,
     "move_meeting": 2, "reschedule_one_meeting": 5, "cancel_one_meeting": 4, "cancel_meetings": 3, "end_series": 0.5,
-    "restore_meeting": 6, "undo": 1.5, "change_term_dates": 0.7, "advance_clock": 1,
+    "restore_meeting": 6, "undo": 1.5, "late_undo": 6, "change_term_dates": 0.7, "advance_clock": 3,
 }  # fmt: skip
 KINDS = ("stored_booking", *REQUESTS, *EDITS)
 

@@ -4,7 +4,7 @@ These properties are checked after each operation:
 
 1. The meetings are those that the model predicts, and the preview and the answer list exactly the changes.
 2. No room is double-booked, in any term.
-3. No past meeting has changed, unless the user gave its date explicitly.
+3. No past meeting has changed, unless the user gave its date explicitly. The preview and the answer name each that has.
 4. `aulario today` lists exactly the sections that lack a room or seats from today on.
 5. Timetables, feeds, the audit, a replay and a restored snapshot agree. Some of this is checked less often.
 """
@@ -27,7 +27,10 @@ from ops.services.correction_scope import InvalidCorrection
 from ops.services.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.domain.ended_meetings import with_altered_past
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.undo import UndoRefused
@@ -51,7 +54,7 @@ WEIGHTS = {
     "amend_seats": 5, "amend_details": 1.5, "amend_hours": 7, "amend_weeks": 3, "amend_first_or_last": 4,
     "move_meeting": 5, "cancel_meetings": 3, "end_series": 1.5, "release": 1.5, "release_without_day": 0.5,
     "reschedule_one_meeting": 3, "cancel_one_meeting": 3, "restore_meeting": 4,
-    "undo": 6, "change_term_dates": 5, "advance_clock": 5,
+    "undo": 5, "late_undo": 7, "change_term_dates": 5, "advance_clock": 5,
 }  # fmt: skip
 
 
@@ -63,6 +66,7 @@ class Correction(NamedTuple):
     before: Model
     after: Model
     changed_requirements: set[str]
+    has_moment: bool
 
 
 class History:
@@ -92,7 +96,7 @@ class History:
         os.environ[NOW_VARIABLE] = str(self.model.today)
         self._steps_until_upgrade -= 1
         if self._steps_until_upgrade == 0:
-            self.campus.send(ChangeDirectory("upgrade", DirectoryActivated(), OPERATOR))
+            self.campus.send(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
         while True:
             [kind] = self.random.choices(list(self._weights), list(self._weights.values()))
             if kind == "advance_clock":
@@ -142,10 +146,12 @@ class History:
 
     def _change(self, operation):
         campus, before, sent = self.campus, self.model, operation.command
+        now, has_moment = Moment(before.today, 0), campus.history.directory.format_level == NEWEST_LEVEL
         if self.random.random() < 0.2:
-            preview = dry_run(campus.restored(), sent, before.today)
+            preview = dry_run(campus.restored(), sent, now)
         else:  # the core of `dry_run`, which needs no copy of the state
-            preview = DryRun(*preview_change(campus.machine, sent, before.today), alternatives={})
+            answer, effects = preview_change(campus.machine, sent, before.today)
+            preview = DryRun(answer, [with_altered_past(effect, now) for effect in effects], alternatives={})
         if isinstance(sent, CorrectPlacements) and not preview.refusal and self.random.random() < 0.5:
             sent = require_previewed_outcome(sent, preview)  # as the pages do after a confirmation
         last_seq, state = campus.history.seq, campus.machine.to_plain() if preview.refusal else None
@@ -161,13 +167,18 @@ class History:
         effects = applied_effects(campus.history, sent, seq, before.today)
         checks.check_report(preview.effects, before, self.model, "the preview")
         checks.check_report(effects, before, self.model, "the answer")
+        checks.check_named_past(preview.effects, before, self.model, "the preview")
+        if has_moment:
+            checks.check_named_past(effects, before, self.model, "the answer")
         if seq and isinstance(sent, CorrectPlacements):
             amended = {effect.transaction_id for effect in effects if effect.requirements != effect.old_requirements}
-            self._corrections.append(Correction(seq, operation, before, self.model, amended))
+            self._corrections.append(Correction(seq, operation, before, self.model, amended, has_moment))
         return bool(seq)
 
     def _adopt(self, operation):
         before, self.model = self.model, operation.expected
+        if operation.kept_days:
+            checks.read_late_undo(self.campus, before, self.model, operation.kept_days)
         checks.read_rooms(self.campus, before, self.model)
         if not self.campus.history.directory.is_active:  # the log then stores no series
             for amendment in getattr(operation.command, "amendments", ()):

@@ -12,6 +12,7 @@ from ops.services.corrections import CorrectionBuilder, room_search
 from ops.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.new_requests import apply_date_range
 from projections.rooms.commands import Release, Reserve, SetTermDates
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.queries.undo import inverse_of
@@ -62,6 +63,8 @@ class Operation:
     must_find_rooms: bool = False
     """Whether the model knows that the rooms are free."""
     scope: Scope | None = None
+    kept_days: set = field(default_factory=set)
+    """The days on which a late undo leaves everything as it is, whatever `expected` says."""
 
 
 def _stated_days(scope):
@@ -274,8 +277,26 @@ class Operations:
         return replace(self._release(name, Scope()), command=Release(name, FACULTY, OPERATOR, "test"))
 
     def undo(self):
+        """Undo a correction with `--whole-term`."""
         undone = self._pick(self._corrections[-self._choice([1, 1, 5]) :])
-        command = inverse_of(self._campus.history, undone.seq, self._campus.new_id(), OPERATOR, "undo")
+        return self._undo(undone, None)
+
+    def late_undo(self):
+        """Undo a correction of an earlier day. Of the past, only what the correction itself changed may change."""
+        earlier = [entry for entry in self._corrections if entry.has_moment and entry.after.today < self._today]
+        undone = self._pick(earlier[-self._choice([1, 3, 8]) :])
+        operation = self._undo(undone, Moment(self._today, 0))
+        kept_days = days_between(undone.after.today, self._today - timedelta(1))
+        return replace(
+            operation,
+            check_rooms=room_rules.undone(undone.before, undone.after, kept_days),
+            stated_days={day for day in undone.operation.stated_days if day < undone.after.today},
+            must_find_rooms=False,
+            kept_days=kept_days,
+        )
+
+    def _undo(self, undone, now):
+        command = inverse_of(self._campus.history, undone.seq, self._campus.new_id(), OPERATOR, "undo", now)
         expected = self._model.copy()
         for name, section in undone.before.sections.items():
             if section != undone.after.sections[name] and name in undone.changed_requirements:

@@ -179,7 +179,7 @@ def _check_exceptions(before, after, name, added, removed):
             assert not is_suitable, f"{name} left {room} at {meeting} without a reason"
 
 
-def undone(earlier, corrected):
+def undone(earlier, corrected, kept_days=()):
     """Return a check that undoing a correction removes the rooms that it added and restores those that it removed."""
 
     def check(before, after):
@@ -190,7 +190,9 @@ def undone(earlier, corrected):
                 old, new, current = (
                     model.rooms.get(name, {}).get(meeting, frozenset()) for model in (earlier, corrected, before)
                 )
-                assert rooms == (current - (new - old)) | (old - new), f"{name} has {set(rooms)} at {meeting}"
+                is_kept = meeting.day in kept_days and not after.sections[name].is_all_week
+                expected = current if is_kept else (current - (new - old)) | (old - new)
+                assert rooms == expected, f"{name} has {set(rooms)} at {meeting}"
 
     return check
 

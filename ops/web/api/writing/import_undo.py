@@ -8,19 +8,22 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
+from ops.services.effect_records import PastMeetings, meeting_texts
+from ops.terminal.time_zone import current_moment
 from ops.text.translations import get_translations
 from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
 from projections.rooms.commands import TERM_CLOSED
-from projections.rooms.queries.import_changes import Obstacle, UndoAction, import_changes
+from projections.rooms.queries.import_changes import ImportChange, Obstacle, UndoAction, import_changes
 from projections.rooms.queries.undo import UndoRefused
 
 
 class ImportPath(Input):
     id: Annotated[Name, Meta(description="The `import_id` of the import's result or events.")]
     dry_run: Annotated[bool, Meta(description="Report the effects without changing anything.")] = False
+    whole_term: Annotated[bool, Meta(description="Also undo it for the meetings that have ended since.")] = False
 
 
 class UndoneChange(msgspec.Struct):
@@ -29,21 +32,24 @@ class UndoneChange(msgspec.Struct):
     name: str
     action: UndoAction
     obstacle: Annotated[Obstacle | None, Meta(description="Why the booking is left alone, or null if it is not.")]
+    past_meetings: PastMeetings
 
 
 class ImportUndoResult(msgspec.Struct):
     term: str
     changes: Annotated[list[UndoneChange], Meta(description="What no earlier call has undone.")]
+    warning: Annotated[str | None, Meta(description="Why ended meetings change although `whole_term` is not set.")]
 
 
 async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     """Withdraw an import's new bookings, reverse its changes and reinstate the bookings that it released.
 
-    A booking that was changed since, or whose former room is taken, is left alone. After a 503, repeat the call.
+    A booking that was changed since, or whose former room is taken, is left alone. Meetings that have ended since the
+    import stay as they were. After a 503, repeat the call.
     """
     api, import_id = call.api, parameters.id
     try:
-        imported = import_changes(api.history, import_id)
+        imported = import_changes(api.history, import_id, current_moment(), whole_term=parameters.whole_term)
     except UndoRefused as refusal:
         if refusal.conflict is not None:
             raise ApiError(409, str(refusal), code=TERM_CLOSED) from None
@@ -60,7 +66,10 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     )
     if outcome is None:
         raise unavailable_error("the undo is incomplete, because the servers did not answer; repeat the call")
-    changes = [
-        UndoneChange(item.faculty_id, item.transaction_id, item.name, item.action, item.obstacle) for item in outcome
-    ]
-    return ImportUndoResult(imported.term, changes)
+    warning = get_translations("en")("import_undo.not_activated") if imported.needs_upgrade else None
+    return ImportUndoResult(imported.term, list(map(_to_undone_change, outcome)), warning)
+
+
+def _to_undone_change(change: ImportChange) -> UndoneChange:
+    past = () if change.obstacle else meeting_texts(change.past)
+    return UndoneChange(change.faculty_id, change.transaction_id, change.name, change.action, change.obstacle, past)

@@ -6,7 +6,6 @@ from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.schema import Res
 from ops.services.correction_effects import BookingCommand, DryRun
-from ops.terminal.time_zone import today
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import unavailable_error
@@ -15,7 +14,7 @@ from ops.web.api.writing.replies import refusal_error
 
 async def preview_command(api: ApiContext, command: BookingCommand) -> DryRun:
     """Return the result that a command would have. Raises the ApiError with which it would be refused."""
-    result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.head, today())
+    result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.head)
     if result is None:
         raise unavailable_error("no log on this machine can be read")
     if (answer := result.refusal) is not None:

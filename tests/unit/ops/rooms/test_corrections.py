@@ -22,6 +22,7 @@ from ops.text.effects import effects_in_words
 from ops.text.translations import get_translations
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.moment import Moment
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus, october
 
 EN, ES = get_translations("en"), get_translations("es")
@@ -36,7 +37,7 @@ def tried(campus, command, today=None):
     state = Fold([campus.machine])
     for batch in campus.batches:
         state.apply(batch)
-    return dry_run(state, command, today)
+    return dry_run(state, command, today and Moment(today, 0))
 
 
 def done(campus, command):

@@ -55,7 +55,8 @@ def apply(campus, command):
     assert preview.refusal is None
     campus.do(require_previewed_outcome(command, preview) if isinstance(command, CorrectPlacements) else command)
     effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
-    assert effects == preview.effects
+    # This campus records no moments, so the answer cannot tell which meetings had ended.
+    assert effects == [effect._replace(past=()) for effect in preview.effects]
     english, spanish = (
         [text for effect in effects for text in effects_in_words(effect, translate)] for translate in (EN, ES)
     )

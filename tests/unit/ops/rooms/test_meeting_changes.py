@@ -11,6 +11,7 @@ from ops.services.booking_editor import BookingEditor
 from ops.services.correction_effects import dry_run, require_previewed_outcome
 from projections.rooms.commands import CorrectPlacements, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import current_booking
@@ -56,7 +57,7 @@ def apply_and_undo(campus, command):
     scratch = Fold([campus.machine.fresh()])
     for batch in campus.batches:
         scratch.apply(batch)
-    preview = dry_run(scratch, command, date.fromisoformat(TODAY))
+    preview = dry_run(scratch, command, Moment(date.fromisoformat(TODAY), 0))
     assert preview.refusal is None
     assert isinstance(campus.do(require_previewed_outcome(command, preview)), TermChangeResult)
     meetings = [text.replace(":00", "") for text in campus.meetings("course")]

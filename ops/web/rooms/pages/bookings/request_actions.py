@@ -18,6 +18,7 @@ from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.services.booking_editor import build_release_command
 from ops.services.correction_scope import CorrectionScope
 from ops.services.server_requests import command_to_request
+from ops.terminal.time_zone import current_moment
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
@@ -34,6 +35,7 @@ from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
 from projections.rooms.domain.effects import BookingState, effect_between
+from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.effects import booking_of
 
@@ -136,5 +138,5 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 def _describe_removed_meetings(booking: BookingState, scope: CorrectionScope, translate: Translations) -> list[str]:
     """Describe the meetings that releasing all of a booking's rooms would remove, if it has meeting times."""
     times = scope.resolve_times(booking.calendar).for_request(booking.requirements, booking.calendar).times
-    effect = effect_between(booking, booking._replace(released=times))
+    effect = with_altered_past(effect_between(booking, booking._replace(released=times)), current_moment())
     return list(schedule_changes_in_words(effect, translate)) if booking.requirements.hours and booking.calendar else []

@@ -26,7 +26,8 @@ from ops.services.correction_effects import applied_effects, with_alternative_ro
 from ops.services.correction_scope import CorrectionScope
 from ops.services.corrections import room_search
 from ops.services.server_requests import ignored_start_date_warning
-from ops.terminal.time_zone import today
+from ops.terminal.time_zone import current_moment, today
+from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
     correction_times,
@@ -35,7 +36,7 @@ from ops.text.corrections import (
     section_state_in_words,
 )
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.effects import effect_sentences, schedule_changes_in_words
+from ops.text.effects import effect_sentences, meeting_days_in_words, schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
@@ -55,7 +56,8 @@ from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none
-from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
+from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url, url_with_query
 from ops.web.rooms.views.localization import event_in_words, redirect_with_refusal, refusal_in_words
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import render_template, translations_for
@@ -68,7 +70,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.undo import UndoRefused, inverse_of
+from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, inverse_of, is_made_by, meetings_ended_since
 
 
 class AffectedSectionRow(NamedTuple):
@@ -198,8 +200,20 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             names = ", ".join(effect.name for effect in effects_of_event(follower.history, seq))
             origin = CorrectionOrigin(UNDO_MEETING, names or origin.subject, panel_url, panel_url, panel_url)
             reason = translate(f"preview.reasons.{UNDO_MEETING}")
+        assert person is not None, "only a signed-in user may undo"
+        now = None if request.query_params.get(WHOLE_TERM_FIELD) else current_moment()
+        whole_term_url = url_with_query(request.url.path, {"volver": origin.panel_url, WHOLE_TERM_FIELD: "1"})
+        if not is_made_by(follower.history, seq, person.attribution):
+            author = actor_in_words(follower.history, seq, event.actor, translate)
+            origin = origin._replace(notes=(translate("preview.undo_of_other", person=author),))
+        if now is not None and (kept := meetings_ended_since(follower.history, seq, now)):
+            note = translate("preview.undo_keeps", days=meeting_days_in_words(kept, translate))
+            origin = origin._replace(notes=(*origin.notes, note), whole_term_url=whole_term_url)
         try:
-            command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason)
+            command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason, now)
+        except MeetingsEnded:
+            origin = origin._replace(whole_term_url=whole_term_url)
+            return _render_refusal_page(request, origin, translate("preview.undo_ended"))
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"
@@ -265,7 +279,7 @@ def _render_refusal_page(
 ) -> Response:
     title = translations_for(request)(f"preview.titles.{origin.kind}", subject=origin.subject)
     return render_template(
-        request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict
+        request, "rooms/no_preview.html", 409, title=title, problem=problem, origin=origin, conflict=conflict
     )
 
 

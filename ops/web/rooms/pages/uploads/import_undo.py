@@ -12,10 +12,14 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
+from ops.terminal.time_zone import current_moment
 from ops.text.actors import person_in_words
+from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
+from ops.web.rooms.views.links import url_with_query
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.queries.import_changes import import_changes
@@ -28,8 +32,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
     async def preview_or_undo_import(request: Request) -> Response:
         person, translate, history = current_user(request), translations_for(request), follower.history
         import_id = request.path_params["import_id"]
+        whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         try:
-            imported = import_changes(history, import_id)
+            imported = import_changes(history, import_id, current_moment(), whole_term=bool(whole_term))
         except UndoRefused as refusal:
             if refusal.conflict is not None:
                 raise HTTPException(409, translate("import_undo.closed")) from None
@@ -47,7 +52,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
                 id=import_id,
             )
             await send_undo(sender, plan, import_id, note, person)
-            return RedirectResponse(f"{request.url.path}?enviado=1", 303)
+            return RedirectResponse(
+                url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term}), 303
+            )
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
         changes, stage = plan.all_changes(), "preview" if plan.steps else "nothing"
         if "enviado" in request.query_params:
@@ -60,7 +67,10 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
             imported_us=history.ts_us(imported.first_seq),
             importer=person_in_words(history, imported.first_seq, translate),
             counts=Counter(change.action if change.obstacle is None else "left_alone" for change in changes),
-            changes=changes,
+            changes=[(change, import_change_in_words(change, translate)) for change in changes],
+            kept=kept_meetings_in_words(changes, translate),
+            whole_term_url=url_with_query(request.url.path, {WHOLE_TERM_FIELD: "1"}),
+            needs_upgrade=imported.needs_upgrade,
             faculties=history.faculties,
         )
 

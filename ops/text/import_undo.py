@@ -1,0 +1,24 @@
+"""Describe the undo of an import."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ops.text.effects import altered_past_in_words, meeting_days_in_words
+from ops.text.translations import Translations
+from projections.rooms.queries.import_changes import ImportChange
+
+
+def import_change_in_words(change: ImportChange, translate: Translations) -> str:
+    """Say what the undo does with a booking, and which of its past meetings it changes."""
+    if change.obstacle:
+        return translate(f"import_undo.obstacles.{change.obstacle}")
+    return "; ".join(
+        (translate(f"import_undo.actions.{change.action}"), *altered_past_in_words(change.past, translate))
+    )
+
+
+def kept_meetings_in_words(changes: Sequence[ImportChange], translate: Translations) -> str:
+    """Return the sentence about the ended meetings that the undo leaves alone, or "" if there are none."""
+    kept = [meeting for change in changes for meeting in change.kept]
+    return translate("preview.undo_keeps", days=meeting_days_in_words(kept, translate)) if kept else ""

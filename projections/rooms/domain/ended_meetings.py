@@ -1,0 +1,65 @@
+"""Which meetings have ended, and which of those a change alters. Previews, answers and undo use this. Internal.
+
+It needs only two states of a booking and a moment, so a decision can use it as well as a query.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+
+
+def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence]:
+    """Return the meetings that have ended by `now`, and that a change adds, removes or gives other rooms or students.
+
+    Names and details do not count, and a booking without meeting times has no meetings.
+    """
+    if effect.calendar is None:
+        return []
+    changed = [when for _, when in (*effect.removed, *effect.added)] + [move.when for move in effect.moved]
+    meetings = {meeting for when in changed for meeting in _ended_meetings(when, now)}
+    old, new = effect.old_requirements, effect.requirements
+    if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):
+        ended = _ended_meetings(DatedTimes(Times.of(new.times), new.times, effect.calendar), now)
+        meetings.update(meeting for meeting in ended if old.seats_on(meeting.day) != new.seats_on(meeting.day))
+    return sorted(meetings)
+
+
+def with_altered_past(effect: BookingEffect, now: Moment | None) -> BookingEffect:
+    """Return an effect with its `past`, if the time of the change is known."""
+    return effect if now is None else effect._replace(past=tuple(altered_past_meetings(effect, now)))
+
+
+def _ended_meetings(when: DatedTimes, now: Moment) -> list[Occurrence]:
+    if when.calendar is None or not when.hours:
+        return []
+    ended = when.stored & meetings_ending_in(when.hours, _times_before(now, when.calendar))
+    return when._replace(stored=ended).occurrences() if ended else []
+
+
+def times_between(start: Moment, end: Moment | None, calendar: TermCalendar | None) -> Times:
+    """Return the times from one moment to another; none without an end, or in a term without dates."""
+    if end is None or calendar is None:
+        return NEVER
+    return _times_before(end, calendar) - _times_before(start, calendar)
+
+
+def meetings_ending_in(hours: Hours, period: Times) -> Times:
+    """Return the whole meetings of `Requirements.times` that end within `period`."""
+    return Times.of_spans(
+        (start, end, weeks & period.weeks_during(end - 1, end)) for start, end, weeks in spans_of(hours)
+    )
+
+
+@lru_cache(maxsize=256)  # the bookings of one change share their moment
+def _times_before(moment: Moment, calendar: TermCalendar) -> Times:
+    midnight = moment.day.weekday() * SLOTS_A_DAY
+    slot = midnight + moment.minute // SLOT_MINUTES
+    rest_of_day = Times(((slot, midnight + SLOTS_A_DAY, ALL_WEEKS),)) & calendar.days(moment.day, moment.day)
+    return calendar.days(None, moment.day) - rest_of_day
