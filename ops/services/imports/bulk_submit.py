@@ -27,6 +27,7 @@ from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
+from ops.services.imports.continuation import import_digest
 from ops.services.imports.direct_requests import send_in_order
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.sender import Sender
@@ -121,7 +122,7 @@ class BulkSubmission:
         self._credentials_for_faculty: Callable[[int], SocketSecurity] = cache(
             lambda faculty_id: security_of(target.config, principals.program(faculty_id))
         )
-        self._sender = target.sender
+        self._sender, self._listed_requests = target.sender, requests
         self.import_id = ""
         """The id that the import's events share. It is empty until `start` has logged it."""
         self._unanswered_count = 0
@@ -222,8 +223,8 @@ class BulkSubmission:
     def start(self) -> int:
         """Log the start of the import, which stops earlier imports for its term and faculties. Return the event.
 
-        Return 0 if it has already started or changes nothing, or if that needs an activation or a key. Raise like
-        `send`.
+        A list that was sent recently with the same options continues that import. Return 0 if it has already started or
+        changes nothing, or if that needs an activation or a key. Raise like `send`.
         """
         faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
         if self.import_id or not faculty_ids or not self._import_target.config.logged.is_active:
@@ -232,15 +233,19 @@ class BulkSubmission:
         role = self._role_for_import_start(faculty_ids)
         if role is None:
             return 0
-        import_id = str(uuid4())
-        request = DirectoryRequest(
-            import_id, ImportStarted(import_id, self._import_target.term, tuple(sorted(faculty_ids)))
-        )
+        digest = import_digest(self._listed_requests, self.preview.options)
+        start = ImportStarted(str(uuid4()), self._import_target.term, tuple(sorted(faculty_ids)), digest)
+        if earlier_id := self.preview.continuable.get(digest):
+            with suppress(ImportRefused):  # another import may have superseded it since the preview
+                return self._log_start(start._replace(import_id=earlier_id), role)
+        return self._log_start(start, role)
+
+    def _log_start(self, start: ImportStarted, role: Principal) -> int:
         with context() as sockets:
-            answer = self._ask_primary(request, role, sockets)
+            answer = self._ask_primary(DirectoryRequest(str(uuid4()), start), role, sockets)
         if isinstance(answer, Res) and answer.status != ACCEPTED:
             raise refusal_error("start the import", answer)
-        self.import_id = import_id
+        self.import_id = start.import_id
         return self.last_seq
 
     def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:

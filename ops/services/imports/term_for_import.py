@@ -12,7 +12,8 @@ from nodes.imports.requests import TermDetails
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from nodes.rooms.wire.messages import Receipt
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.terminal.time_zone import configured_zone
+from ops.services.imports.continuation import continuable_imports
+from ops.terminal.time_zone import configured_zone, current_moment
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -118,7 +119,8 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         if any(map(_is_move_by_hand, booking.timeline())):
             moved.add(booking.answered_seq)
     denials = {history.booking(row).number for row in open_denials(history, term)}
-    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone)
+    continuable = continuable_imports(history, term, current_moment())
+    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone, continuable)
 
 
 def _is_move_by_hand(step: Step) -> bool:

@@ -127,6 +127,7 @@ class ImportPreview:
             unlisted=list(map(preparer.describe_unpaired, comparison.unlisted)),
             unclear=[(key, preparer.describe_unpaired(booking)) for key, booking in comparison.unclear],
             seq=self._seq,
+            continuable=context.history.continuable,
         )
         room_counts = self._count_allocated_rooms(open_term, outcomes)
         for booking in preview.withdrawn_bookings:

@@ -121,7 +121,7 @@ class PreviewMove(NamedTuple):
     fit: Requirements
 
 
-@added_fields("missing", "unlisted", "unclear", "seq", later=[("room_changes",)])
+@added_fields("missing", "unlisted", "unclear", "seq", later=[("room_changes",), ("continuable",)])
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
@@ -141,6 +141,7 @@ class ListPreview(NamedTuple):
     is_plan_dropped: Whether there is no plan because it would leave out a row that file order serves.
     missing, unlisted, unclear: The bookings without a row; see `ListComparison`.
     seq: The last event of the state that it was compared with.
+    continuable: The imports that sending it may continue; see `ImportHistory`.
     """
 
     rows: Sequence[PreviewRow]
@@ -162,6 +163,7 @@ class ListPreview(NamedTuple):
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
     seq: int = 0
     room_changes: Sequence[CorrectPlacements] = ()
+    continuable: Mapping[str, str] = {}
 
     @property
     def is_term_over(self) -> bool:

@@ -24,7 +24,7 @@ Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
 
-@added_fields("moved", "undone")
+@added_fields("moved", "undone", later=[("continuable",)])
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -35,6 +35,7 @@ class ImportHistory(NamedTuple):
     - `open_denials`: the denials that still need a decision; None if that is unknown
     - `moved`: someone gave them another room, for some or all meetings
     - `undone`: the undo of an import withdrew or dismissed them, so they replace no earlier request
+    - `continuable`: the id of each import that its list would continue if it were sent again, by the list's digest
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -43,6 +44,7 @@ class ImportHistory(NamedTuple):
     open_denials: Collection[int] | None = None
     moved: Collection[int] = frozenset()
     undone: Collection[int] = frozenset()
+    continuable: Mapping[str, str] = {}
 
 
 class SupersededAllocation(NamedTuple):

@@ -1,0 +1,51 @@
+"""Recognize a list that is sent again, so that its attempts form one import and one undo covers them all."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime, time, timedelta
+from hashlib import sha256
+from typing import Final
+
+from projections.rooms.directory.events import ImportStarted
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.requirements import WHOLE_TERM
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+
+CONTINUATION_LIMIT: Final = timedelta(hours=12)
+"""Long enough for any retry, and short enough that each nightly list is an import of its own."""
+
+
+def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -> str:
+    """Return a digest of a list's rows and options. It ignores the day, because a retry may come after midnight."""
+    # Sets are sorted, because their order differs from process to process.
+    choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
+    digest = sha256(ascii(choices).encode())
+    for request in requests:
+        row = request._asdict() | {"stated": sorted(request.stated or ())}
+        digest.update(ascii(row).encode())
+    return digest.hexdigest()[:32]
+
+
+def continuable_imports(history: RequestHistory, term: str, now: Moment) -> dict[str, str]:
+    """Return the ids, by digest, of a term's recent imports that were neither superseded nor undone."""
+    directory = history.directory
+    import_ids = {import_id for (name, _), import_id in directory.latest_imports.items() if name == term}
+    import_ids -= directory.superseded_imports.keys()
+    if import_ids:
+        import_ids -= {attribution.undone_import_id for _, attribution in history.attributed_events()}
+    first_starts = {}
+    for seq in history.event_seqs(types=[ImportStarted.__name__]) if import_ids else ():  # newest first
+        summary = history.event_summary(seq)
+        assert summary is not None, "the start of an import concerns no request"
+        start = dict(summary.body)
+        if start["import_id"] in import_ids and start.get("digest"):
+            first_starts[start["import_id"]] = start["digest"], history.moment(seq)
+    earliest = _to_datetime(now) - CONTINUATION_LIMIT
+    return {digest: import_id for import_id, (digest, began) in first_starts.items() if _to_datetime(began) >= earliest}
+
+
+def _to_datetime(moment: Moment) -> datetime:
+    return datetime.combine(moment.day, time()) + timedelta(minutes=moment.minute)
