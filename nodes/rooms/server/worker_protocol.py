@@ -11,6 +11,7 @@ tag (its class name) followed by its fields. These are not validated again, beca
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import starmap
 from typing import Any, Final
 
@@ -19,22 +20,16 @@ import msgpack
 from nodes.rooms import wire
 from nodes.rooms.wire.schema import (
     SHAPES,
-    CorrectRequest,
     DirectoryRequest,
     DroppedMessage,
     InvalidMessage,
-    OpenRequest,
-    PlacementsRequest,
     Receipt,
     Res,
     ServerRequest,
-    TermChangeReply,
-    TermClosedReply,
 )
 from nodes.transport.encoding import Encoding, pack_single_payload
 from projections.rooms.commands import (
     Amendment,
-    Change,
     Days,
     DetailedReason,
     PlacementChange,
@@ -53,17 +48,36 @@ DECODED: Final = "decoded"
 ENCODE: Final = "encode"
 ENCODED: Final = "encoded"
 
-_TAGS: Final[dict[str, Any]] = {kind.__name__: kind for kind in (*SHAPES, InvalidMessage, DroppedMessage)}
-_REQUIREMENTS_INDEX: Final = {
-    tag: message._fields.index("fit") for tag, message in _TAGS.items() if "fit" in message._fields
+
+def _rebuild_rooms(rows: tuple[Any, ...]) -> tuple[Room, ...]:
+    rooms = starmap(Room, rows)
+    return tuple(room._replace(kept_for=tuple(starmap(OwningFaculty, room.kept_for))) for room in rooms)
+
+
+def _rebuild_directory_change(named_change: tuple[str, Any]) -> Any:
+    name, values = named_change
+    return DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
+
+
+_REBUILD_FIELD: Final[dict[str, Callable[[Any], Any]]] = {
+    "amendments": lambda amendments: tuple(starmap(Amendment, amendments)),
+    "at": lambda periods: tuple(starmap(Period, periods)),
+    "attribution": lambda values: Attribution(*values),
+    "change": _rebuild_directory_change,
+    "changes": lambda changes: tuple(PlacementChange(*change).as_simple_change() for change in changes),
+    "closures": lambda closures: tuple(starmap(RoomPeriod, closures)),
+    "days": lambda values: Days(*values),
+    "fit": Requirements.from_stored,
+    "reason": lambda values: DetailedReason.of(*values),
+    "receipt": lambda values: Receipt(*values),
+    "rooms": _rebuild_rooms,
 }
-"""Index of the optional field `fit` (the request's room requirements), by message type tag."""
+"""msgpack turns named tuples into plain ones. These functions restore them, in every message with such a field."""
 
-_DAYS_INDEX: Final = {tag: message._fields.index("days") for tag, message in _TAGS.items() if "days" in message._fields}
-"""Index of a reply's last field, `days`, which the tuple leaves out unless it is set."""
-
-_ATTRIBUTION_INDEX: Final = {
-    tag: message._fields.index("attribution") for tag, message in _TAGS.items() if "attribution" in message._fields
+_TAGS: Final[dict[str, Any]] = {kind.__name__: kind for kind in (*SHAPES, InvalidMessage, DroppedMessage)}
+_NESTED_FIELDS: Final = {
+    tag: [(index, _REBUILD_FIELD[name]) for index, name in enumerate(kind._fields) if name in _REBUILD_FIELD]
+    for tag, kind in _TAGS.items()
 }
 
 pack = msgpack.Packer(use_bin_type=True).pack
@@ -89,38 +103,10 @@ def to_tagged_tuple(message: Any) -> tuple[Any, ...]:
 def from_tagged_tuple(tagged_message: tuple[Any, ...]) -> Any:
     """Rebuild a message from the output of `to_tagged_tuple`."""
     tag, *fields = tagged_message
-    kind = _TAGS[tag]
-    index = _REQUIREMENTS_INDEX.get(tag)
-    if index is not None and fields[index] is not None:
-        fields[index] = Requirements.from_stored(fields[index])
-    if len(fields) - 1 == _DAYS_INDEX.get(tag):
-        fields[-1] = Days(*fields[-1])
-    index = _ATTRIBUTION_INDEX.get(tag)
-    if index is not None and index < len(fields) and fields[index] is not None:
-        fields[index] = Attribution(*fields[index])
-    if kind is Res and type(fields[3]) is tuple:
-        fields[3] = DetailedReason.of(*fields[3])
-    if kind is Res and fields[7] is not None:
-        fields[7] = Receipt(*fields[7])
-    elif kind is TermClosedReply:
-        fields[5] = Receipt(*fields[5])
-    elif kind is TermChangeReply:
-        fields[2] = None if fields[2] is None else Receipt(*fields[2])
-        fields[3] = tuple(PlacementChange(*change).as_simple_change() for change in fields[3])
-    elif kind is CorrectRequest:
-        fields[5] = tuple(Change(*change) for change in fields[5])
-    elif kind is PlacementsRequest:
-        fields[5] = tuple(PlacementChange(*change).as_simple_change() for change in fields[5])
-        fields[6] = None if fields[6] is None else tuple(starmap(Period, fields[6]))
-        fields[7] = tuple(starmap(Amendment, fields[7]))
-        fields[10] = tuple(starmap(RoomPeriod, fields[10]))
-    elif kind is DirectoryRequest:
-        name, values = fields[1]
-        fields[1] = DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
-    elif kind is OpenRequest:
-        rooms = [Room(*room) for room in fields[2]]
-        fields[2] = tuple(room._replace(kept_for=tuple(starmap(OwningFaculty, room.kept_for))) for room in rooms)
-    return kind(*fields)
+    for index, rebuild in _NESTED_FIELDS[tag]:
+        if index < len(fields) and isinstance(fields[index], tuple):  # a message may leave out its added fields
+            fields[index] = rebuild(fields[index])
+    return _TAGS[tag](*fields)
 
 
 def decode_job(payload: bytes) -> tuple[str, bool, list[tuple[Any, ...]]]:
