@@ -20,11 +20,12 @@ from projections.rooms.commands import (
     TermChangeResult,
     TermResult,
 )
+from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
 from projections.rooms.upcast import record_of
 
-OperatorCommand = OpenTerm | Correct | commands.CorrectPlacements | commands.SetTermDates
+OperatorCommand = OpenTerm | Correct | commands.CorrectPlacements | commands.SetTermDates | ChangeDirectory
 
 ENDINGS = {
     (commands.ACCEPTED, None): "Confirmed",
@@ -55,6 +56,7 @@ class ClientJournal:
         self._closed_terms: dict[str, tuple[TermResult, int | None]] = {}
         self._opened_terms: dict[str, bool] = {}
         self._min_seq_by_command: dict[tuple[type[Any], Transaction], int] = {}
+        self._receipts: list[tuple[int, tuple[str, Transaction]]] = []
 
     def record_command(self, command: commands.Command) -> None:
         """Record a command that a client is about to send for the first time."""
@@ -69,6 +71,10 @@ class ClientJournal:
             self._min_seq_by_command.setdefault((type(command), transaction), self.checker.acknowledged_seq)
             if isinstance(command, Reserve):
                 self.reserves.setdefault(transaction, command)
+
+    def record_receipt(self, seq: int, event_type: str, command: Release | commands.Reinstate) -> None:
+        """Record the event that a reply names, for a transaction that `check` does not follow."""
+        self._receipts.append((seq, (event_type, (command.faculty_id, command.transaction_id))))
 
     def is_accepted_in_advance(self, transaction: Transaction) -> bool:
         """Return whether a request accepted in advance, and no server has replied with a proposal instead."""
@@ -177,6 +183,8 @@ class ClientJournal:
         reported_events |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
         for transaction, (result, seq) in self.results.items():
             reported_events[seq] = (ENDINGS[result.status, result.code], transaction)
+        for seq, event in self._receipts:
+            _assert_expected_reply(reported_events.setdefault(seq, event) == event, event, reported_events[seq])
         operator_replies = {seq: transaction_id for transaction_id, (_, seq) in self.acts.items()}
         for batch in log.batches():
             for entry in batch.entries:

@@ -85,6 +85,9 @@ class DirectoryLoad(RoomsLoad):
             first_session = self._sessions_by_link.setdefault(change.grant_id, change.session_hash)
             if first_session != change.session_hash:
                 raise InvariantViolation("I5", f"the link {change.grant_id} began two sessions")
+        # With `at`, a reinstatement ends with a correction, and the reply names that event.
+        if isinstance(command, Release | Reinstate) and command.at is None and seq is not None:
+            self.journal.record_receipt(seq, "Released" if isinstance(command, Release) else "Reinstated", command)
         if client.number == number and client.command is not None:
             self.outcomes[type(change).__name__, answer.code or answer.status] += 1
             client.target, client.command = node, None
@@ -122,6 +125,10 @@ class DirectoryLoad(RoomsLoad):
             )
             request = request._replace(term=self.terms[-1], default_term=True, by_name=True, attribution=person)
             yield request
+            # The import releases the booking and is undone, while other clients may take the room.
+            booking, undo = (request.transaction_id, ADDED_FACULTY, role), person._replace(import_id="")
+            yield Release(*booking, "not in the list", by_import=True, attribution=person)
+            yield Reinstate(*booking, "undone", self._answered_seqs[name], undo._replace(undone_import_id=import_id))
             # The same course through a faculty's process, which has an id of its own for it.
             yield request._replace(
                 transaction_id=f"web-{next(self._request_ids)}", program_id=number + 1, by_name=False, attribution=None

@@ -25,10 +25,12 @@ from projections.rooms.commands import (
     SetTermDates,
     TermChangeResult,
 )
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 
-CORRECTION_US: Final = (60_000, 200_000)
+CORRECTION_US: Final = (20_000, 80_000)
 DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in range(2, 8) for weekday in (0, 2))
 """Mondays and Wednesdays that lie within every term."""
 
@@ -59,6 +61,8 @@ AMENDMENTS: Final[tuple[dict[str, Any], ...]] = (
     {"cancels": True},
     {"dates": ((DAYS[7], 14 * 60, 16 * 60),)},
     {"details": (("note", "Quiz"),)},
+    {"needs": ("beamer",)},
+    {"name": "Genetics II"},
 )
 
 
@@ -72,6 +76,10 @@ class OperatorChangesLoad(RoomsLoad):
     def start(self, cluster: SimulatedCluster) -> None:
         """Start the clients and schedule the operator's first command."""
         super().start(cluster)
+        # Until the activation, the newer amendments are refused. Some schedules stay in that state.
+        if self.random.random() < 0.75:
+            activation = ChangeDirectory("activate", DirectoryActivated(), REGISTRAR)
+            cluster.call_later(0, self._issue_command, self.registrar, activation)
         cluster.call_later(self.random.randint(*CORRECTION_US), self._send_random_operator_command)
 
     def _issue_command(self, client: SimulatedClient, command: commands.Command) -> None:
@@ -93,7 +101,7 @@ class OperatorChangesLoad(RoomsLoad):
                 self._random_correction,
                 self._random_dated_correction,
             )
-            [make_command] = self.random.choices(makers, (2, 1, 4, 4))
+            [make_command] = self.random.choices(makers, (2, 1, 4, 8))
             self._issue_command(self.registrar, make_command())
 
     def _random_open_term_command(self) -> OpenTerm:
@@ -104,18 +112,25 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _random_correction(self) -> Correct:
         """Return a random correction that moves or releases allocated rooms and closes or reopens rooms."""
-        rng, term = self.random, self.random.choice(self.terms)
-        possible_changes = [
-            Change(*transaction, room, rng.choice((None, "", *JOINED.ids)))
-            for transaction, (result, _) in self.journal.results.items()
+        rng, journal = self.random, self.journal
+        allocations = [
+            (transaction, result)
+            for transaction, (result, _) in journal.results.items()
             if result.status == commands.ACCEPTED
-            and transaction not in self.journal.released
-            and self.journal.reserves[transaction].term == term
+            and transaction not in journal.released
+            and journal.reserves[transaction].term in self.terms
+        ]
+        # The term of a recent allocation, because in an empty term a correction has nothing to change.
+        term = journal.reserves[rng.choice(allocations[-3:])[0]].term if allocations else rng.choice(self.terms)
+        possible_changes = [
+            Change(*transaction, room, rng.choice((None, "", rng.choice(JOINED.ids))))
+            for transaction, result in allocations
+            if journal.reserves[transaction].term == term
             for room in (*result.classrooms, *result.labs, *result.mobile)
         ]
         rooms_to_close = tuple(rng.sample(JOINED.ids, rng.random() < 0.3))
         reopens = tuple(rng.sample(JOINED.ids, rng.randint(0, 4)))
-        changes = tuple(rng.sample(possible_changes[-6:], min(len(possible_changes), 6, rng.randint(0, 2))))
+        changes = tuple(rng.sample(possible_changes[-6:], min(len(possible_changes), rng.choice((0, 1, 1, 2)))))
         transaction_id = f"correct-{self._operator_command_count}"
         return Correct(
             transaction_id, term, REGISTRAR, "flood", closes=rooms_to_close, reopens=reopens, changes=changes
@@ -129,7 +144,7 @@ class OperatorChangesLoad(RoomsLoad):
         if correction.changes and rng.random() < 0.6:
             amendment = Amendment(*correction.changes[0][:2], **rng.choice(AMENDMENTS))
             correction = correction._replace(changes=(), closes=(), amendments=(amendment,))
-        return correction._replace(since=TODAY, first=first, last=last)
+        return correction._replace(since=TODAY, first=first, last=last, allow_unplaced=rng.random() < 0.5)
 
     def _random_term_dates_command(self) -> SetTermDates:
         """Return a command that adds or removes a holiday, or moves a term's last day."""
@@ -148,7 +163,7 @@ class OperatorChangesLoad(RoomsLoad):
             super()._advance_transaction(client, command, answer)
             return
         client.command = None
-        if isinstance(answer, TermChangeResult) and self.random.random() < 0.3:
+        if isinstance(answer, TermChangeResult) and self.random.random() < 0.8:
             self.cluster.call_later(self.random.randint(*RETRY_US), self._send_duplicate, client, command)
 
     def _send_duplicate(self, client: SimulatedClient, command: commands.Command) -> None:
