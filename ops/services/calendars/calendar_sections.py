@@ -151,6 +151,9 @@ def _build_calendar_section(booking: Booking) -> CalendarSection:
             term_stamp = ChangeStamp(sequence, step.ts_us)
         else:
             versions.append(_build_section_version(step.after, ChangeStamp(sequence, step.ts_us)))
+    if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.dropped_times):
+        stamp = ChangeStamp(len(steps), booking.history.ts_us(closed_seq))
+        versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
     return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
 
 

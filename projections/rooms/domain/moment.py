@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
-from datetime import UTC, date, datetime, tzinfo
+from datetime import UTC, date, datetime, timedelta, tzinfo
+from functools import lru_cache
 from typing import NamedTuple
 
-from projections.rooms.domain.meeting_times import format_time_of_day
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, Hours, format_time_of_day
+from projections.rooms.domain.periods import NEVER, WHOLE_DAYS, Times
+from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.requested_dates import span_on_date
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
 
 class Moment(NamedTuple):
@@ -20,6 +25,20 @@ class Moment(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.day} {format_time_of_day(self.minute)}"
+
+
+@lru_cache(maxsize=4_096)  # a term has few distinct meeting times
+def meetings_after(moment: Moment, hours: Hours, calendar: TermCalendar) -> Times:
+    """Return the meetings of `hours` that begin after a moment, or NEVER if none of them is within the term.
+
+    Without hours, each day is one meeting.
+    """
+    elapsed = calendar.days(None, moment.day - timedelta(days=1))
+    if moment.day in calendar:
+        end_of_slot = (moment.minute // SLOT_MINUTES + 1) * SLOT_MINUTES
+        elapsed |= Times((span_on_date(moment.day, 0, end_of_slot, calendar),))
+    later = Times.of(hours) - whole_meetings(hours or WHOLE_DAYS, elapsed)
+    return later if later.overlaps(requested_times(calendar, hours)) else NEVER
 
 
 def log_time_in(zone: tzinfo | None, ts_us: int) -> datetime:

@@ -10,6 +10,7 @@ from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
@@ -195,6 +196,14 @@ class Booking:
     def past_placements(self) -> Placements:
         """The meetings that keep their rooms although it was released."""
         return self.history.past_placements(self.row, self.seq) if self.ended_seq else ()
+
+    @property
+    def dropped_times(self) -> Times:
+        """The meetings that never took place, because they would have begun after its term was closed."""
+        moment = self.history.closing_moment(self.term, self.seq)
+        if moment is None or (calendar := self.calendar) is None:
+            return NEVER
+        return meetings_after(moment, self.hours, calendar)
 
     def times_in(self, position: int) -> Times:
         return self.history.placed_times(self.row, position, self.seq)

@@ -443,6 +443,10 @@ class RequestColumns:
             return Moment.of(log_time_in(self.zone, self.ts_us(seq)))
         return Moment(date.fromordinal(self._moment_days[index]), self._moment_minutes[index])
 
+    def closing_moment(self, term: TermRoomHistory, seq: int) -> Moment | None:
+        """Return when a term was closed, or None if event `seq` precedes its final state."""
+        return None if term.closed_seq is None or seq < term.closed_seq - 1 else self.moment(term.closed_seq)
+
     def person(self, seq: int) -> str | None:
         """Return the name of the person or token that caused an event, if it was recorded."""
         attribution = self.attribution(seq)

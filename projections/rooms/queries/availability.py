@@ -69,7 +69,8 @@ class Availability:
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             booking = history.booking(row, seq)
-            self._used_rooms_by_times[booking.dated_times(booking.times_in(position)).times] |= rooms
+            times = booking.dated_times(booking.times_in(position) - booking.dropped_times).times
+            self._used_rooms_by_times[times] |= rooms
         for position, times in term_history.closures_at(seq).items():
             self._closed_rooms_by_times[times_within_term(self.calendar, times)] |= 1 << position
         return self

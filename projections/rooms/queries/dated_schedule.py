@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.meeting_times import Hours, is_weekly
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import Requirements, display_name
@@ -117,8 +118,8 @@ class DatedSchedule:
             mask = translate_room_mask(
                 self.catalog.bits[self._position_by_room_id[room.id]], self.catalog, term.catalog
             )
-            meetings += term.meetings_in(mask, day)
-            closures += term.closures_of(mask, day)
+            meetings += (meeting for meeting in term.meetings_in(mask, day) if term.was_open_at(day, meeting.start))
+            closures += (closure for closure in term.closures_of(mask, day) if term.was_open_at(day, closure.start))
         return RoomDay(sorted(meetings, key=_time_sort_key), closures)
 
     def meetings_of_requests(self, requests: Iterable[int], day: date) -> list[ScheduledMeeting]:
@@ -127,12 +128,15 @@ class DatedSchedule:
         meetings: list[ScheduledMeeting] = []
         for booking in map(self._history.booking_by_number, requests):
             if term := terms.get(booking.term.name):
-                meetings += term.meetings_of(booking.at(term.seq), day)
+                planned_meetings = term.meetings_of(booking.at(term.seq), day)
+                meetings += (meeting for meeting in planned_meetings if term.was_open_at(day, meeting.start))
         return sorted(meetings, key=_time_sort_key)
 
     def meetings_without_room(self, day: date) -> list[ScheduledMeeting]:
         """Return the meetings whose room a correction took away."""
-        meetings = (meeting for term in self._terms_on(day) for meeting in term.unplaced_meetings(day))
+        meetings: list[ScheduledMeeting] = []
+        for term in self._terms_on(day):
+            meetings += (meeting for meeting in term.unplaced_meetings(day) if term.was_open_at(day, meeting.start))
         return sorted(meetings, key=_time_sort_key)
 
     def _terms_on(self, day: date) -> list[_TermSchedule]:
@@ -152,6 +156,11 @@ class _TermSchedule:
         self.seq = self._term.last_seq or history.seq
         self.catalog, self._calendar = self._term.catalog_at(self.seq), self._term.calendar_at(self.seq)
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
+        self._closed_at = None if self._calendar is None else history.closing_moment(self._term, self.seq)
+
+    def was_open_at(self, day: date, minute: int) -> bool:
+        """Return whether a meeting or closure that begins then took place. None does after the term was closed."""
+        return self._closed_at is None or Moment(day, minute) <= self._closed_at
 
     @cached_property
     def _joined_room_positions(self) -> list[int]:

@@ -24,7 +24,10 @@ def booking_at(history: RequestHistory, row: int, seq: int) -> BookingState:
 def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> BookingState:
     """Return the request with this number after event `seq`: by default now or, if its term is closed, at its end."""
     booking = history.booking_by_number(number)
-    return booking.at(seq or booking.term.last_seq or history.seq).to_state()
+    if seq:
+        return booking.at(seq).to_state()
+    state = booking.at(booking.term.last_seq or history.seq).to_state()
+    return state._replace(released=state.released | booking.dropped_times)
 
 
 def current_booking(history: RequestHistory, faculty_id: int, transaction_id: str) -> tuple[str, BookingState] | None:

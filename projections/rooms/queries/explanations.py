@@ -247,7 +247,8 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
     if parameters.fit is not None:  # only a request with requirements can get a joined room
-        suitable_free = available_rooms(catalog, free_rooms, requirements)
+        enforced = requirements._replace(seats=0) if parameters.policy == OVER_CAPACITY else requirements
+        suitable_free = available_rooms(catalog, free_rooms, enforced)
         suitable_vacant = available_rooms(catalog, vacant_rooms, requirements)
         labs = catalog_index(catalog).labs
     reserved_rooms = 0

@@ -12,7 +12,12 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement, times_on
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
-from projections.rooms.domain.placements import times_by_overlap_count, unplaced_times, whole_meetings
+from projections.rooms.domain.placements import (
+    remaining_after_release,
+    times_by_overlap_count,
+    unplaced_times,
+    whole_meetings,
+)
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -293,6 +298,8 @@ def _build_section(booking: Booking) -> PlacedSection:
     unplaced = unplaced_times(placements, hours) if revisions else NEVER
     if booking.ended_seq:
         placements, unplaced = booking.past_placements, unplaced - booking.to_state().released
+    if dropped_times := booking.dropped_times:
+        placements, unplaced = remaining_after_release(placements, dropped_times), unplaced - dropped_times
     room_placements, too_small = [], []
     for position, times, _ in placements:
         room, dated_times = rooms[position], DatedTimes(times, hours, calendar)

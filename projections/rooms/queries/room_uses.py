@@ -10,6 +10,7 @@ from typing import NamedTuple
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hours_from_spans
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.placements import remaining_after_release
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, times_within_term
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
@@ -60,7 +61,12 @@ def occupants(
     """Yield `RequestHistory.room_occupants` with their times, and with `with_past` also `past_occupants`."""
     calendar = term.calendar_at(seq)
     for holder in history.room_occupants(term, seq, rooms):
-        if (dated_times := occupant_times(history, holder, seq, calendar, today)) is not None:
+        dated_times = occupant_times(history, holder, seq, calendar, today)
+        if dated_times and term.closed_seq and (dropped_times := history.booking(holder.row, seq).dropped_times):
+            dated_times = dated_times._replace(stored=dated_times.stored - dropped_times)
+            if not dated_times.times:
+                continue
+        if dated_times is not None:
             yield holder, dated_times
     for holder, dated_times in past_occupants(history, term, seq) if with_past else ():
         room = term.catalog.rooms[holder.position]
@@ -73,7 +79,7 @@ def past_occupants(
 ) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
     """Yield the rooms that released requests keep for the meetings before their release, with those meetings."""
     for booking in history.past_bookings(term.name, seq):
-        for position, times, as_lab in booking.past_placements:
+        for position, times, as_lab in remaining_after_release(booking.past_placements, booking.dropped_times):
             is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
             yield OccupiedRoom(position, booking.row, False, is_mobile), booking.dated_times(times)
 

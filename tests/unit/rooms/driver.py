@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from typing import Any
 
 from es.codec import GENESIS_HASH, Batch, LogEntry, decode_batch, encode_batch
@@ -33,6 +34,10 @@ class Driver:
         if isinstance(decision, Accepted):
             self._commit([(self.machine.name, event) for event in decision.events])
         return decision
+
+    def set_log_time(self, time: str) -> None:
+        """Set the log's clock to a time in UTC, such as `2027-03-10 09:00`."""
+        self.now_us = int(datetime.fromisoformat(time).replace(tzinfo=UTC).timestamp()) * 1_000_000
 
     def expire(self) -> None:
         """Commit every expiry that is due."""

@@ -17,6 +17,7 @@ def run(tmp_path_factory):
     campus = Campus(40, 40)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE)
+    campus.set_log_time("2027-01-15")
     campus.do(CloseTerm(TERM, ANA))
     data_dir = tmp_path_factory.mktemp("closed")
     with closing(LmdbLog.create(data_dir, NodeIdentity("campus", "a", "a1"))) as log:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, date, datetime
+from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -128,7 +128,7 @@ def test_request_of_a_program_stays_in_its_short_form(campus):
 
 
 def test_older_event_has_its_log_time_in_the_configured_zone(mixed):
-    mixed.now_us = int(datetime(2027, 3, 11, 2, 15, tzinfo=UTC).timestamp()) * 1_000_000
+    mixed.set_log_time("2027-03-11 02:15")
     mixed.do(CloseTerm(TERM, OPERATOR))
     history = mixed.history()
     history.zone = ZoneInfo("America/Bogota")
@@ -222,7 +222,8 @@ def test_class_in_a_room_that_is_too_small_keeps_its_enrollment(campus):
     body, history = campus.exported("Reserved"), campus.history()
     assert (body["policy"], body["seats"]) == ("over-capacity/1", 101)
     [booking] = history.bookings_with_id("large")
-    assert build_explanation(history, booking.number).classrooms == 1
+    explanation = build_explanation(history, booking.number)
+    assert (explanation.is_planned, explanation.classrooms, explanation.free_classrooms) == (True, 1, 2)
 
 
 def test_room_that_is_large_enough_is_not_recorded_as_too_small(campus):

@@ -23,6 +23,7 @@ def get(tmp_path, monkeypatch):
     monkeypatch.setenv("AULARIO_NOW", "2027-02-01")
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
+    campus.set_log_time("2027-01-15")
     campus.do(CloseTerm(TERM, ANA))
     config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     api = ApiContext(config, tmp_path, LogFollower(config))

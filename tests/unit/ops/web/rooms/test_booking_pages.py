@@ -173,6 +173,7 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
 
 @pytest.mark.parametrize("ending", [Release("course", 1, OPERATOR, "ended", since=TODAY), CloseTerm(TERM, OPERATOR)])
 def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(campus, site, ending):
+    campus.set_log_time(TODAY)
     campus.do(ending)
     text = site.text(panel(campus, "2027-03-08")).replace("\N{WORD JOINER}", "")
     assert "Monday, March 8, 8:00–10:00 A1, 20 seats" in text

@@ -144,6 +144,7 @@ def test_past_times_closed_terms_and_readers_get_no_booking_links(campus, site):
     site.headers["cookie"] = f"aulario-http={reader}"
     assert offered_times(site, f"/aulas?fecha={MONDAY}", "A2") == []
     site.headers["cookie"] = operator
+    campus.set_log_time(TODAY)
     campus.do(CloseTerm(TERM, OPERATOR))
     assert offered_times(site, f"/aulas?fecha={MONDAY}", "A2") == []
     assert list(entries(site, "/aulas?fecha=2027-03-08")) == ["A1"]
