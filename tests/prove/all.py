@@ -42,7 +42,7 @@ PROOFS: Final = {
     "freeze": Proof("aulario drill freeze --cycles", 20),
     "partition": Proof("aulario drill partition --cycles", 20),
     "rolling_restart": Proof("aulario drill rolling-restart --cycles", 10),
-    "upgrade": Proof("python -m tests.prove.upgrade --count", 5, least=5),
+    "upgrade": Proof("python -m tests.prove.upgrade --count", 6, least=6),
     "links": Proof("python -m tests.links.links --repeat", 20),
     "nats_cluster": Proof("python -m tests.links.nats_cluster --count", 60, least=6),
     "engine_schedules": Proof("python -m tests.simulation.engine_schedules --count", 10_000),

@@ -4,11 +4,13 @@ One process after the other ends and starts again in this checkout's version. Af
 activation, a client of the earlier release asks for rooms. In the end both logs must be equal and contain every result
 that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
 and no alert may fire. One release also starts a dated term, which uses the new features afterwards
-(tests.prove.upgraded_term). tests/links/test_upgrade.py covers the web interface's users.
+(tests.prove.upgraded_term). Release 0.3.0 must agree with the new state digests, and read the log until the
+activation. tests/links/test_upgrade.py covers the web interface's users.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -43,7 +45,8 @@ from tests.prove.upgraded_term import UpgradedTerm
 NAME: Final = "prove.upgrade"
 LAST_RELEASE: Final = "fdc11670"
 RELEASE_WITH_DATES: Final = "850ba79a"
-RELEASES: Final = (LAST_RELEASE, RELEASE_WITH_DATES, "1183dad", "fcd682b", "ce06df7")
+FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
+RELEASES: Final = (FIRST_LEVEL_RELEASE, LAST_RELEASE, RELEASE_WITH_DATES, "1183dad", "fcd682b", "ce06df7")
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
@@ -96,11 +99,15 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
+        is_first_level = release == FIRST_LEVEL_RELEASE
+        # A lighter load keeps the log short, so that the servers compare digests every few seconds.
+        rest_ms = 100 if is_first_level else 0
+        load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=rest_ms)
         load.start()
         try:
             pauses = {}
-            for name in _order(config):
+            moment_before, order = None, _order(config)
+            for name in order:
                 began_us = read_clock().boot_us
                 upgraded.add(name)
                 supervisor.restart_gracefully(name)
@@ -111,7 +118,13 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
                     term.try_older_processes(upgraded)
                 if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
                     supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
+                if is_first_level and name == order[1]:  # the only time that the servers' versions differ
+                    supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
+            if is_first_level:
+                moment_before = _close_a_term(directory, "before")
+                run_release(old_release, "audit", "check", "--dir", directory)
             run_release({}, "upgrade", "finish", "--dir", directory)
+            moment_after = _close_a_term(directory, "after")
             run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
             if term is not None:
                 term.use_new_features()
@@ -131,6 +144,8 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     problems = [*verdict.violation_messages(), *([] if "logs equal" in audited else [audited])]
     problems += [f"the alert {alert} fired" for alert in sorted(alerts)]
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
+    problems += ["a moment was logged before the activation"] if moment_before else []
+    problems += [] if moment_after else ["no moment was logged after the activation"]
     figures = {"requests": verdict.requests, "results": verdict.result_count, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
     if term is not None:
@@ -138,6 +153,16 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
         problems += term.problems
         figures |= {"refused by old processes": term.refusal_count, "reported as ignored": term.ignored_count}
     return problems, figures | pauses
+
+
+def _close_a_term(directory: Path, name: str) -> str | None:
+    """Open and close a term with this version, and return the moment that the event records."""
+    run_release({}, "request", "Historia", 1, 0, "--faculty", 1, "--term", name, "--dir", directory)
+    run_release({}, "term", "close", name, "--yes", "--dir", directory)
+    events = map(json.loads, run_release({}, "log", "export", "--dir", directory).splitlines())
+    [body] = (event["body"] for event in events if event["type"] == "TermClosed" and event["body"]["term"] == name)
+    moment: str | None = body.get("moment")
+    return moment
 
 
 def _lacks_digest(config: ClusterConfig, name: str) -> str | None:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import gzip
+from collections import defaultdict
 from datetime import date
 from hashlib import sha256
 
 import msgpack
+import pytest
 
 from es.log.snapshot import Snapshot, catch_up, restore, state_digest
 from projections.rooms.domain.dated_times import DatedTimes
@@ -16,22 +18,22 @@ from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 
-NEWEST_LOG = "rooms-people"
 SNAPSHOT_DIGESTS = {
-    ("state", "rooms 4"): "4fa91053858acf6e",
-    ("history", "4"): "f9fa810717788f5b",
+    "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "4"): "f9fa810717788f5b"},
+    "rooms-moments": {("state", "rooms 4"): "78b9641d04498c46", ("history", "4"): "9c368f47668d994b"},
 }
-"""By projection name and layout. When the saved data changes, increment the layout and record the new digest here."""
+"""By log, projection and layout. When the saved data changes, increment the layout and record the new digest here."""
 
 
-def test_snapshot_contents_do_not_change_without_a_new_layout() -> None:
+@pytest.mark.parametrize("name", SNAPSHOT_DIGESTS)
+def test_snapshot_contents_do_not_change_without_a_new_layout(name: str) -> None:
     digests = {}
-    with open_stored_log(NEWEST_LOG) as log:
+    with open_stored_log(name) as log:
         for projection in projections():
             catch_up(projection, log, log.commit_seq())
             digest = sha256(msgpack.packb(projection.to_plain())).hexdigest()[:16]
             digests[projection.name, projection.layout] = digest
-    assert digests == SNAPSHOT_DIGESTS
+    assert digests == SNAPSHOT_DIGESTS[name]
 
 
 def restored_history(name: str) -> RequestHistory:
@@ -92,6 +94,23 @@ def test_stored_snapshots_of_layout_4_have_the_directory_the_people_and_a_reinst
     mondays = [date(2030, 1, 21), date(2030, 1, 28), date(2030, 2, 4), date(2030, 2, 11)]
     assert [[meeting.room for meeting in query.meetings_on(day)] for day in mondays] == [["A1"], [], ["A2"], ["A1"]]
     assert history.parameters_of(row).fit.name == "Genética I"
+
+
+def test_stored_snapshots_of_format_level_2_have_the_moments_and_the_meetings_that_took_place() -> None:
+    history = restored_history("rooms-moments")
+    assert history.directory.format_level == 2
+    assert str(history.moment(history.terms["2030-2"].closed_seq)) == "2030-09-10 12:00"
+    query = PlacementQuery(history, "2030-2")
+    days = defaultdict(list)
+    for meeting in query.meetings((*query.sections, *query.released_sections)):
+        days[meeting.section.transaction_id].append(f"{meeting.day:%m-%d}")
+    assert days == {
+        "returns": ["08-05", "08-12", "09-02", "09-09"],
+        "crowded": ["08-06", "08-13", "08-20", "08-27", "09-03", "09-10"],
+        "withdrawn": ["08-15", "08-22"],
+    }
+    assert [section.fit.seats for section in query.over_capacity_sections()] == [900]
+    assert history.bookings_with_id("offered")[0].is_undone
 
 
 def test_stored_booking_without_meetings_is_released() -> None:
