@@ -81,6 +81,18 @@ def test_import_names_its_user_and_needs_no_faculty(running, term, run, cut_off,
     assert direct_results(running) == before + 2
 
 
+def test_typo_of_an_imported_name_is_noticed_through_the_faculty(running, term, run, machine, courses, clients):
+    assert run(machine, "import", courses, "--yes").returncode == 0
+
+    def ask(program):
+        request = {"transaction_id": program, "programa": program, "salones": 1, "laboratorios": 0, "revisar": True}
+        return clients.request(running.config.faculty(1).endpoint, request | {"semestre": term})
+
+    refusal = ask(f"algebra {term}")
+    assert (refusal["code"], refusal["parecido"]) == ("SIMILAR_NAME", f"Álgebra {term}")
+    assert ask(f"Álgebra {term}")["status"] == "ACCEPTED", "the faculty must not suggest the typo in return"
+
+
 def test_without_an_operators_key_commands_need_the_faculty(running, term, run, machine, cut_off, courses):
     secret_path(machine.keys, OPERATOR).unlink()
     request = run(cut_off, "request", "Optics", 1, 0)

@@ -43,13 +43,13 @@ FORMAT_1_PROGRAMS_MAX: Final = 1_000
 class ProgramRegistry:
     """Map program names to ids. An id is never reassigned."""
 
-    __slots__ = ("_ids", "_names", "_next_id", "_unsaved_names", "_used_ids")
+    __slots__ = ("_configured_names", "_ids", "_next_id", "_unsaved_names", "_used_ids")
 
     def __init__(self, ids: Mapping[str, int] | None = None, next_id: int = 1) -> None:
         self._ids = dict(ids or {})
         self._used_ids = set(self._ids.values())
         self._next_id = next_id
-        self._names = SimilarNameIndex(self._ids)
+        self._configured_names = SimilarNameIndex()
         self._unsaved_names: list[str] = []
 
     def __len__(self) -> int:
@@ -60,8 +60,11 @@ class ProgramRegistry:
         return self._ids.get(name)
 
     def find_similar_name(self, name: str) -> str | None:
-        """Return a registered name that may be another spelling of `name`, or None."""
-        return name if name in self._ids else next(iter(self._names.similar_names(name)), None)
+        """Return a configured name that may be another spelling of `name`, or None.
+
+        The primary checks the names that have been used. The other names here may be typos that it refused.
+        """
+        return next(iter(self._configured_names.similar_names(name)), None)
 
     def register(self, name: str) -> int:
         """Assign the next free id to a new name, and return it."""
@@ -72,7 +75,6 @@ class ProgramRegistry:
         self._ids[name] = program_id = self._next_id
         self._next_id += 1
         self._used_ids.add(program_id)
-        self._names.add(name)
         self._unsaved_names.append(name)
         return program_id
 
@@ -84,13 +86,13 @@ class ProgramRegistry:
         assigned_ids = set(self._ids.values())
         self._used_ids |= {key for key in configured_programs if isinstance(key, int)}
         for key, name in configured_programs.items():
+            self._configured_names.add(name)
             if name in self._ids:
                 continue
             if isinstance(key, str) or key in assigned_ids:
                 self.register(name)
             else:
                 self._ids[name] = key
-                self._names.add(name)
 
     @property
     def can_append(self) -> bool:

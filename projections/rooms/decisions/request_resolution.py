@@ -10,7 +10,6 @@ from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result
 from projections.rooms.decisions.field_validation import truncate_reason
-from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.events import Reserved
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.write_model import WriteModel
@@ -63,11 +62,11 @@ def _resolve_program(state: WriteModel, command: Reserve, first: Reserved | Tran
 
 
 def refuse_similar_program_name(state: WriteModel, command: Reserve) -> Result | None:
-    """Return a refusal if a new program's name may be another spelling of a known one, as a faculty process does."""
+    """Return a refusal if a new program's name may be another spelling of a known one."""
     known_ids = state.program_ids.get(command.faculty_id, {})
-    if command.program in known_ids:
+    if not known_ids or command.program in known_ids:
         return None
-    similar_name = next(iter(SimilarNameIndex(known_ids).similar_names(command.program)), None)
+    similar_name = next(iter(state.program_names[command.faculty_id].similar_names(command.program)), None)
     if similar_name is None:
         return None
     reason = truncate_reason(f"the existing program {similar_name} has a name similar to {command.program}")

@@ -125,8 +125,7 @@ def _check_term_and_names(
         bad_name = _find_invalid_new_name(state, command, request_id)
         if bad_name is not None:
             return bad_name_result(command.transaction_id, *bad_name)
-    # A faculty process makes this check itself, so only requests that bypass it (`by_name`) need it here.
-    if not is_known and command.checks and command.by_name:
+    if not is_known and command.checks:
         return refuse_similar_program_name(state, command)
     return None
 

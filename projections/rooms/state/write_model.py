@@ -24,6 +24,7 @@ from projections.rooms.directory.events import DIRECTORY_TYPES
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
@@ -92,6 +93,8 @@ class WriteModel:
         """The registered (first) name of each program, by faculty id and program id."""
         self.program_ids: dict[int, dict[str, int]] = {}
         """For each faculty, the lowest program id of each registered name."""
+        self.program_names: dict[int, SimilarNameIndex] = {}
+        """For each faculty, its registered names, indexed so that checking a new one needs no scan."""
         self.asked_as: dict[tuple[int, int], str] = {}
         """The latest name used by each program, if it differs from the registered name."""
         self.terms: dict[str, Term] = {}
@@ -138,6 +141,7 @@ class WriteModel:
         self.programs[faculty_id, program_id] = name
         ids = self.program_ids.setdefault(faculty_id, {})
         ids[name] = min(program_id, ids.get(name, program_id))
+        self.program_names.setdefault(faculty_id, SimilarNameIndex()).add(name)
 
     def overlapping_terms(self, name: str, calendar: TermCalendar | None) -> list[Term]:
         """Return the other open terms that would share their rooms with the term `name` if it had this calendar."""

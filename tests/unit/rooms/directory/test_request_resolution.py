@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from projections.rooms.decisions.request_resolution import ASSIGNED_IDS
 from projections.rooms.directory.events import CurrentTermChosen, DirectoryActivated
 from projections.rooms.domain.limits import Quotas
@@ -80,11 +82,12 @@ def test_both_routes_share_the_programs_quota():
     assert office.book("c", program="Civil", **BY_NAME) == "ACCEPTED"
 
 
-def test_checked_request_by_name_refuses_another_spelling(office):
-    office.book("t")
-    refusal = office.do(booking("u", program="SISTEMAS", checks=True, **BY_NAME))
+@pytest.mark.parametrize("route", [BY_NAME, {"program_id": 77}])
+def test_checked_request_refuses_another_spelling_on_either_route(office, route):
+    office.book("t", **BY_NAME)
+    refusal = office.do(booking("u", program="SISTEMAS", checks=True, **route))
     assert (refusal.code, refusal.known) == ("SIMILAR_NAME", "Sistemas")
-    assert office.book("u", program="Derecho", checks=True, **BY_NAME) == "ACCEPTED"
+    assert office.book("u", program="Derecho", checks=True, **route) == "ACCEPTED"
 
 
 def test_defaulted_term_is_the_current_one_and_a_retry_keeps_its_first_term():

@@ -785,8 +785,9 @@ def test_timeout_message_omits_an_unreachable_server_that_the_faculty_is_not_usi
     assert reason == f"no definite result within {ANSWER_MS} ms; retry with the same transaction id"
 
 
-def test_similar_program_name_is_refused_only_if_checks_are_requested() -> None:
+def test_name_like_a_configured_one_is_refused_only_if_checks_are_requested() -> None:
     faculty = Faculty()
+    faculty.core.programs.add_configured({1: "Sistemas"})
     faculty.heartbeat()
     [answer] = faculty.ask(REQUEST._replace(program="SISTEMAS ", checks=True))
     assert isinstance(answer, AnswerProgram)

@@ -144,11 +144,7 @@ def test_the_stored_sample_of_format_2_opens_even_after_an_interrupted_write(
     (faculty.data / FILE_NAME).write_bytes(gzip.decompress(FORMAT_2.read_bytes()) + interrupted)
     programs = io_shell._load_programs(replace(faculty, programs={}))
     assert len(json.loads((faculty.data / FILE_NAME).read_text())["programs"]) == 1_003, "merged at startup"
-    assert (programs.id_of("P7"), programs.id_of("Química"), programs.find_similar_name("fisica")) == (
-        7,
-        1_003,
-        "Física",
-    )
+    assert (programs.id_of("P7"), programs.id_of("Química")) == (7, 1_003)
     assert programs.register("Biología") == 1_004
 
 
