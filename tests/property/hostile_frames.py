@@ -65,6 +65,8 @@ registers = st.builds(
 
 def _values_of_type(kind: Any) -> st.SearchStrategy[Any]:
     """Return a strategy for a replication message field of this type."""
+    if kind == Register | None:
+        return st.none() | registers
     if get_origin(kind) is tuple:
         inner = st.lists(_values_of_type(get_args(kind)[0]), max_size=3)
         return inner.map(lambda items: sorted_members(*items) if get_args(kind)[0] is Member else tuple(items))
