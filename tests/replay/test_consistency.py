@@ -17,7 +17,7 @@ from tests.replay.directory_operations import DirectoryOperations
 from tests.replay.probes import probes_for
 from tests.unit.ops.command import aulario
 
-SEEDS = range(5)
+SEEDS = (0, 1, 2, 3, 9)
 OPERATIONS = 80
 
 
