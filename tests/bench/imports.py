@@ -49,7 +49,10 @@ def main(
 ) -> None:
     seconds, assignments = defaultdict[str, list[float]](list), set()
     for checkout in alternating(against, rounds):
-        options = ["--in-order"] if in_order and "--in-order" in checkout.aulario("request", "--help") else []
+        # Releases without a planner lack the option. Those with `aulario import` hide it in the help of `request`.
+        help_text = checkout.aulario("request", "--help")
+        has_planner = "--in-order" in help_text or "aulario import" in " ".join(help_text.split())
+        options = ["--in-order"] if in_order and has_planner else []
         with checkout.cluster(pattern) as directory:
             write_list(file := directory.with_name("sections.csv"), sections, faculties)
             with busy_processes(busy):
