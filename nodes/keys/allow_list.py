@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from hashlib import sha256
 from itertools import islice
 from pathlib import Path
@@ -16,8 +17,10 @@ from nodes.keys.public_keys import (
     KeysError,
     PublicKeys,
     allowed_directory,
+    file_name,
     load_allowed_key,
     public_key_file_name,
+    revoked_directory,
 )
 
 PROCESS_KINDS: Final = ("server", "witness", "faculty", "web")
@@ -119,11 +122,17 @@ class AllowList:
         return tuple(sorted(self._keys_by_curve.values(), key=lambda key: (key.principal, key.fingerprint)))
 
     def process_keys(self) -> dict[str, dict[str, str]]:
-        """Return the creation times of the keys of the cluster's processes, by principal and fingerprint."""
+        """Return the creation times of the keys of the cluster's processes, by process and fingerprint.
+
+        A process is named as in key files, such as `server-a`. It has an empty entry if all its keys were revoked.
+        """
         times: dict[str, dict[str, str]] = {}
+        with suppress(OSError):  # the directory is missing until a key is revoked
+            revoked = os.listdir(revoked_directory(self._keys_directory))
+            times = {name: {} for name in revoked if name.startswith(PROCESS_KINDS)}
         for principal, keys in self._keys_by_principal.items():
             if principal.kind in PROCESS_KINDS:
-                times[str(principal)] = {fingerprint: key.created for fingerprint, key in keys.items()}
+                times[file_name(principal)] = {fingerprint: key.created for fingerprint, key in keys.items()}
         return times
 
     def is_allowed(self, principal: Principal, fingerprint: str) -> bool:

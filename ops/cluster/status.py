@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -13,22 +13,15 @@ import click
 
 from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.allow_list import AllowList
+from ops.cluster.diagnosis.observations import observe_locally
+from ops.cluster.diagnosis.verdict import Diagnosis, diagnose, why_not_ready
 from ops.cluster.digest_status import compare_state_digests, format_digest_lines
-from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
-from ops.cluster.status_machines import (
-    abbreviate_list,
-    connection_warnings,
-    settings_mismatch_warnings,
-)
 from ops.cluster.status_polling import (
     connected_processes,
     fetch_cluster_status,
-    find_address_conflicts,
     process_entries,
     process_label,
     should_be_running,
-    why_cluster_not_ready,
 )
 from ops.cluster.status_web import fetch_web_statuses
 from ops.config.directory import load_running_config, read_process_ids
@@ -60,9 +53,11 @@ POLL_S: Final = 0.2
     flag_value=WAIT_S,
     type=click.IntRange(min=1),
     metavar="SECONDS",
-    help=f"First wait at most this long for all processes to be up and all servers in sync (default: {WAIT_S}).",
+    help="First wait at most this long for all processes to be up, connected and able to write, "
+    f"and all servers in sync (default: {WAIT_S}).",
 )
-def status(directory: Path, config_file: Path | None, output: str, wait_s: int | None) -> None:
+@click.option("--verbose", is_flag=True, help="Also show the symptoms that a cause explains.")
+def status(directory: Path, config_file: Path | None, output: str, wait_s: int | None, verbose: bool) -> None:
     """Show the state of every process of a cluster. Exit code 3 if none answers, or if --wait times out.
 
     \b
@@ -78,10 +73,9 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
     role is primary or backup. A web interface is off, not dead, unless `aulario up` started it or `web_http` is set.
 
-    Below the table are the servers' latest state digests and whether they agree. Standard error explains why the
-    cluster cannot commit, which ports are unreachable from where, and which machine has different settings or allowed
-    keys, each with the next step. It also warns if only one copy of the log is left, or if a server's clock differs
-    from the time in the log.
+    Below the table are the servers' latest state digests and the verdict: healthy, at risk (the cluster serves, but a
+    process is missing or one more loss would stop it), or down (it cannot commit). Standard error names each cause
+    once, with the next step and the machine on which to take it.
 
     \b
     Examples:
@@ -90,10 +84,13 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
       aulario status --dir cluster -o json
     """
     config = load_configuration(directory, config_file)
+    cluster_directory = directory.absolute() if config_file is None else None
+    cluster_option = format_cluster_flag(directory, config_file)
     until_s = time.monotonic() + (wait_s or 0)
     while True:
-        cluster_status = _fetch_status_with_web(config, directory.absolute() if config_file is None else None)
-        unready_reason = wait_s and (why_cluster_not_ready(cluster_status) or find_fault(cluster_status))
+        cluster_status = _fetch_status_with_web(config, cluster_directory)
+        cluster_status |= observe_locally(config, cluster_directory, cluster_option)
+        unready_reason = wait_s and why_not_ready(cluster_status)
         if not unready_reason or time.monotonic() >= until_s:
             break
         time.sleep(POLL_S)
@@ -102,14 +99,18 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     for process in processes:
         if not process["alive"] and "data" in process:
             process["pid"] = _lock_holder_pid(process)
+    diagnosis = diagnose(cluster_status)
     if output == JSON:
-        print_json({**cluster_status, "state_digests": compare_state_digests(cluster_status["servers"])})
+        state_digests = compare_state_digests(cluster_status["servers"])
+        report = diagnosis._asdict() | {"causes": [cause._asdict() for cause in diagnosis.causes]}
+        print_json({**cluster_status, "state_digests": state_digests, "diagnosis": report})
     elif output == CSV:
         rows = [row for row in _csv_rows(processes, connected) if row["state"] != OFF]
         print_rows(rows, (*COLUMNS, VERSION), output)
     else:
         _print_table(cluster_status, processes)
-    _print_warnings(config, cluster_status, processes, format_cluster_flag(directory, config_file))
+        echo(diagnosis.summary)
+    _print_causes(diagnosis, verbose=verbose)
     if not any(process["alive"] for process in processes if process.get("kind") != "web"):
         location = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {location} answers", UNREACHABLE)
@@ -141,59 +142,13 @@ def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, An
         echo(line)
 
 
-def _print_warnings(
-    config: ClusterConfig, cluster_status: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
-) -> None:
-    """Print problems and their remedies to stderr. `cluster_option` selects this cluster in suggested commands."""
-    for name, identity, url in find_address_conflicts(cluster_status):
-        echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
-    disallowed = _find_keys_not_in_allow_list(config, processes)
-    for name, key in disallowed.items():
-        command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
-        echo(f"{name}'s key is not allowed here: {command}", err=True)
-    for warning in (
-        *commit_warnings(cluster_status, cluster_option),
-        *_server_warnings(cluster_status, disallowed),
-        *settings_mismatch_warnings(config, cluster_status, cluster_option),
-        *connection_warnings(config, cluster_status, cluster_option),
-        *single_copy_warnings(cluster_status, cluster_option),
-        *clock_warnings(cluster_status),
-    ):
-        echo(warning, err=True)
-
-
-def _find_keys_not_in_allow_list(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
-    """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
-    keys = {process_label(process): process["key"] for process in processes if process["key"]}
-    allow_list = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
-    return {name: key for name, key in keys.items() if key not in allow_list}
-
-
-def _server_warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
-    """Yield messages about running servers that are waiting, differ in state, or do not answer a faculty.
-
-    Dead servers are omitted because the table shows them. Servers in `disallowed` are not reported as unreachable,
-    because their key has already been reported as the cause.
-    """
-    live_servers = [server for server in cluster_status["servers"] if server["alive"]]
-    # A server with a register cannot tell an empty witness from an unreachable one, and would advise a restart.
-    if not cluster_status.get("witness", {}).get("bootstrap"):
-        for process in (*live_servers, *cluster_status["web_interfaces"]):
-            if process["waits_for"]:
-                yield f"{process_label(process)} waits: {process['waits_for']}"
-    if compare_state_digests(live_servers)["agree"] is False:
-        yield (
-            "the servers computed different states from the same log: fix the application, "
-            "then restart each server in turn after deleting its snapshots"
-        )
-    for server in live_servers:
-        faculties_by_endpoints: dict[str, list[str]] = {}
-        for faculty in cluster_status["faculties"]:
-            silent = (faculty["unreached"] or {}).get(server["name"])
-            if silent and process_label(server) not in disallowed:
-                faculties_by_endpoints.setdefault(" and ".join(silent), []).append(process_label(faculty))
-        for endpoints, faculties in faculties_by_endpoints.items():
-            yield f"{process_label(server)} does not answer {abbreviate_list(faculties)} at {endpoints}"
+def _print_causes(diagnosis: Diagnosis, *, verbose: bool) -> None:
+    for cause in diagnosis.causes:
+        echo(cause.message, err=True)
+        echo(f"  {cause.next_step}", err=True)
+    if verbose:
+        for symptom in diagnosis.symptoms:
+            echo(f"symptom: {symptom}", err=True)
 
 
 def _lock_holder_pid(process: dict[str, Any]) -> int | None:

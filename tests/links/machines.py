@@ -120,6 +120,11 @@ class Machines:
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
 
+    def wait_for_exit(self, machine: str) -> None:
+        """Wait until a machine's long-running command ends by itself."""
+        self._running[machine].wait(WITHIN_S)
+        del self._running[machine]
+
     def is_running(self, machine: str) -> bool:
         return machine in self._running
 

@@ -239,9 +239,12 @@ def test_status_names_a_key_that_this_machine_does_not_allow(healed: RunningClus
     (key,) = (tmp_path / "keys/allowed").glob("server-b.*")
     key.unlink()
     command = f"aulario keys allow {key.name} --config {config}"
-    warning = f"server-b's key is not allowed here: {command}\n"
     # Faculties may still report a server that an earlier test had frozen.
-    wait_for(lambda: aulario("status", "--config", config).stderr == warning, f"no other warning than {warning}")
+    wait_for(lambda: aulario("status", "--config", config).stderr.count("\n") == 2, "one cause and its step")
+    assert command in aulario("status", "--config", config).stderr
+    (tmp_path / "keys/revoked").mkdir(exist_ok=True)
+    (tmp_path / "keys/revoked/server-b").touch()
+    assert aulario("status", "--config", config).stderr.startswith("server-b uses a revoked key\n")
 
 
 # -- switchover

@@ -148,9 +148,8 @@ def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diver
         catch_up(replayed, log, seq)
     digest = state_digest(replayed).hex()
     assert [server["state_digest"]["digest"] for server in status["servers"]] == [digest] * 3
-    assert aulario("status", "--dir", diverged.directory).stdout.endswith(
-        f"state digest of a, b, c at event {seq}: {digest}\nstate digests of a, b, c agree at event {seq}\n"
-    )
+    lines = f"state digest of a, b, c at event {seq}: {digest}\nstate digests of a, b, c agree at event {seq}\n"
+    assert lines in aulario("status", "--dir", diverged.directory).stdout
     assert [diverged.metric(name, "rsm_state_divergedNODE") for name in "abc"] == [0, 0, 0]
     assert [diverged.metric(name, "rsm_state_digest_seqNODE") for name in "abc"] == [seq] * 3
     assert diverged.logged("a", MISMATCH_RESOLVED)

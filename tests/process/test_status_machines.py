@@ -41,8 +41,8 @@ class Machines:
     def status(self, *options):
         return aulario("status", "--dir", self.root / "a", *options)
 
-    def wait_for_warning(self, text):
-        wait_for(lambda: text in self.status().stderr, text)
+    def wait_for_warning(self, text, *options):
+        wait_for(lambda: text in self.status(*options).stderr, text)
         lines = aulario_in_terminal("status", "--dir", self.root / "a")
         assert all(len(line) <= 100 or "--dir" in line for line in lines)  # commands are never wrapped
 
@@ -63,7 +63,7 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     toml.write_text(toml.read_text().replace('name = "b"\n', f'name = "b"\nweb_port = {spare_port}\n'))
     machines.start("a")
     machines.start("witness")
-    machines.wait_for_warning("the witness is waiting for server-b:")
+    machines.wait_for_warning("the witness is waiting for server-b\n", "--verbose")
 
     machines.start("b")
     assert machines.status("--wait", 60).returncode == 0
@@ -80,14 +80,14 @@ def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_a
     wrong_beacons = beacons.replace(HOSTS["a"], HOSTS["witness"])  # the port is in the test's range, and unused there
     toml.write_text(toml.read_text().replace(beacons, wrong_beacons))
     machines.start("b")
-    machines.wait_for_warning(f"server-b cannot connect to server-a at {wrong_beacons}\n")
+    machines.wait_for_warning(f"server-b cannot connect to server-a at {wrong_beacons}\n", "--verbose")
     machines.wait_for_warning("the configuration differs on machine b (server-b, web-b): servers\n")
 
     machines.stop("witness")
-    machines.wait_for_warning("if machine witness is lost, stop all servers")
+    machines.wait_for_warning("if it is lost, run `aulario replace-machine witness")
     shutil.rmtree(tmp_path / "witness")
     machines.join("witness")
     machines.start("witness")
-    machines.wait_for_warning("the witness has no register, although the cluster has run before")
+    machines.wait_for_warning("the witness has no register, because it joined with a bundle")
     assert json.loads(machines.status("-o", "json").stdout)["witness"]["epoch"] == 0
     assert not (tmp_path / "witness/witness/register").exists()

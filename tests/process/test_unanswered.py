@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import socket as tcp
 from pathlib import Path
@@ -27,8 +28,9 @@ def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path
         process = aulario("release", "t1", "--faculty", 1, "--reason", "gotera", "--dir", running.directory)
         assert (process.returncode, reason in process.stdout) == (3, True), process.stdout
         status = aulario("status", "--dir", running.directory)
-        expected = ["cannot commit: no server answers as primary", f"server-{passive['name']} waits: {reason}"]
-        assert status.stderr.splitlines() == expected
+        assert status.stdout.splitlines()[-1] == "down: cannot commit, because no server answers as primary"
+        cause, step = status.stderr.splitlines()
+        assert re.fullmatch(r"no answer from server-\w, witness", cause) and "`aulario witness --dir" in step
 
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
@@ -39,8 +41,10 @@ def test_a_faculty_with_a_wrong_port_names_the_server_and_the_address(tmp_path: 
         other_config = _copied(running, server["requests"], wrong_endpoint)
         running.kill(running.complete_status()["faculties"][0]["pid"])
         running.start_process("faculty", 1, "--pattern", pattern, "--config", other_config)
-        warning = f"server-{server['name']} does not answer faculty-1 at {wrong_endpoint}\n"
-        wait_for(lambda: warning in aulario("status", "--config", other_config).stderr, "the faculty says it")
+        warning = f"symptom: faculty-1 cannot connect to server-{server['name']} at {wrong_endpoint}\n"
+        wait_for(
+            lambda: warning in aulario("status", "--verbose", "--config", other_config).stderr, "the faculty says it"
+        )
         assert "the configuration differs" in aulario("status", "--config", other_config).stderr
         process = aulario(*REQUEST, "--config", other_config)
         assert (process.returncode, process.stdout.split()[0]) == (3, "UNKNOWN")

@@ -20,10 +20,12 @@ CLUSTER = ("--faculties", 2, "--profile", "slow")
 def test_page_shows_the_new_primary_and_one_copy_after_failover(site: Site, visit: Visitor) -> None:
     page, rooms = visit("/sistema"), visit("/aulas?vista=mapa")
     expect(page.locator("main")).to_contain_text(re.compile(r"El servidor a es el primario desde .*en 2 réplicas"))
+    expect(page.locator("#diagnosis")).to_contain_text("En buen estado")
     rooms.evaluate("window.isFirst = true")
     site.cluster.kill(site.cluster.active()["pid"])
     expect(page.locator("main")).to_contain_text(re.compile(r"El servidor b es el primario desde .*una sola réplica"))
-    expect(page.locator(".note")).to_contain_text(re.compile(r"Servidor a no responde desde las \d\d:\d\d:\d\d"))
+    diagnosis = r"En riesgo: solo server-b guarda.*No hay respuesta de server-a.*ejecute aulario server a --dir"
+    expect(page.locator("#diagnosis")).to_contain_text(re.compile(diagnosis, re.DOTALL))
     dead = page.locator("tbody tr").filter(has_text="Servidor a").locator("td")
     assert dead.all_inner_texts()[1:5] == ["no responde", "–", "–", "–"], "unknown values are shown as dashes"
 

@@ -6,11 +6,14 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from ops.cluster.diagnosis.observations import observe_locally
 from ops.cluster.status_polling import build_cluster_status, fetch_statuses, process_entries, process_label
 from ops.cluster.status_web import fetch_web_statuses
+from ops.terminal.options import format_cluster_flag
 
 EVERY_S: Final = 1.0
 _LATENCIES: Final = "recent_latencies_us"
@@ -19,8 +22,9 @@ _LATENCIES: Final = "recent_latencies_us"
 class ClusterStatusCache:
     """Poll all processes on demand, at most once per second. Use it only from the event loop's thread."""
 
-    def __init__(self, config: ClusterConfig) -> None:
+    def __init__(self, config: ClusterConfig, directory: Path | None = None) -> None:
         self._config = config
+        self._directory = directory or config.keys.parent
         self._lock = asyncio.Lock()
         self._last_poll_s = float("-inf")
         self._status_by_process: Mapping[str, Any] = {}
@@ -31,11 +35,14 @@ class ClusterStatusCache:
         """Return the status of all processes, refreshing it if it is more than a second old."""
         async with self._lock:
             if time.monotonic() - self._last_poll_s >= EVERY_S:
-                responses, interfaces = await asyncio.gather(
+                cluster_option = format_cluster_flag(self._directory, None)
+                responses, interfaces, local_facts = await asyncio.gather(
                     asyncio.to_thread(fetch_statuses, self._config),
                     asyncio.to_thread(fetch_web_statuses, self._config, was_started=False, extra_fields=[_LATENCIES]),
+                    asyncio.to_thread(observe_locally, self._config, self._directory, cluster_option),
                 )
-                self._status_by_process = build_cluster_status(self._config, responses) | {"web_interfaces": interfaces}
+                cluster_status = build_cluster_status(self._config, responses)
+                self._status_by_process = cluster_status | {"web_interfaces": interfaces} | local_facts
                 faculties = [
                     responses[process_label(faculty)]
                     for faculty in self._status_by_process["faculties"]

@@ -76,12 +76,13 @@ def cluster(tmp_path, monkeypatch):
 def test_healthy_cluster_has_no_warnings(cluster):
     result = cluster.status("--wait", "1")
     assert (result.exit_code, result.stderr) == (0, "")
+    assert result.stdout.splitlines()[-1].startswith("healthy: ")
 
 
 def test_machine_that_differs_from_the_majority_is_named_with_the_setting(cluster):
     changed = replace(cluster.config, timing=PROFILES["slow"])
     cluster.reports["server-a"]["configuration_digests"] = server_digests(changed)
-    assert cluster.warnings().splitlines()[0] == "the configuration differs on machine a (server-a): timing"
+    assert cluster.warnings().splitlines()[0] == "warning: the configuration differs on machine a (server-a): timing"
 
 
 @pytest.mark.parametrize("name", ["a", "b"])
@@ -100,8 +101,8 @@ def test_machine_with_other_keys_is_named_and_released_processes_are_not(cluster
     for name, digest in (("server-a", "new"), ("server-b", "new"), ("witness", "old")):
         cluster.reports[name]["key_digests"] = {"server": digest, "witness": "same"}
     warnings = cluster.warnings()
-    assert warnings.startswith("the allowed keys differ on machine witness (witness): server\n")
-    assert "aulario accept-machine" in warnings
+    assert warnings.startswith("warning: the allowed keys differ on machine witness (witness): server\n")
+    assert "aulario keys list" in warnings
 
 
 def test_unreachable_port_is_named_with_the_server_that_needs_it(cluster):
@@ -115,7 +116,8 @@ def test_faculties_that_cannot_reach_a_server_share_one_warning(tmp_path, monkey
     endpoint = cluster.config.server("b").requests
     for number in range(1, 6):
         cluster.reports[f"faculty-{number}"] = {"kind": "faculty", "id": number, "unreached": {"b": [endpoint]}}
-    assert cluster.warnings() == f"server-b does not answer faculty-1, faculty-2 and 3 more at {endpoint}\n"
+    cause, _step = cluster.warnings().splitlines()
+    assert cause == f"faculty-1, faculty-2, …, faculty-5 cannot connect to server-b at {endpoint}"
 
 
 def test_server_with_a_blocked_http_port_is_silent_and_needs_no_replacement(cluster):
@@ -130,38 +132,25 @@ def test_server_with_a_blocked_http_port_is_silent_and_needs_no_replacement(clus
     ("hosts", "lost", "command"),
     [
         (THREE_MACHINES, ["server-b", "web-b"], "aulario replace-machine b"),
-        (THREE_MACHINES, ["witness", "faculty-1"], "aulario replace-witness"),
-        ({"a": "127.0.0.2", "b": "127.0.0.3"}, ["server-b", "web-b", "witness", "faculty-1"], "aulario backup --final"),
+        (THREE_MACHINES, ["witness", "faculty-1"], "aulario replace-machine witness"),
+        (THREE_MACHINES, ["server-b", "web-b", "witness", "faculty-1"], "aulario replace-machine b"),
+        ({"a": "127.0.0.2", "b": "127.0.0.3"}, ["server-b", "web-b", "witness", "faculty-1"], "“Replace a machine”"),
     ],
 )
 def test_lost_machine_gets_the_command_that_replaces_it(tmp_path, monkeypatch, hosts, lost, command):
     cluster = Cluster(tmp_path, monkeypatch, hosts)
     cluster.stop(*lost)
+    cluster.reports["server-a"]["in_sync"] = ["a"]
+    cluster.reports["server-a"]["epoch"] = 3
     assert command in cluster.warnings()
-
-
-@pytest.mark.parametrize(
-    ("in_sync", "lost", "needs_restore"),
-    [
-        (["a", "b"], ["server-b", "web-b", "witness", "faculty-1"], True),
-        (["a"], ["server-b", "web-b", "witness", "faculty-1"], False),
-        (["b"], ["server-b", "web-b"], True),
-    ],
-)
-def test_restore_is_advised_only_if_a_replacement_would_be_refused(cluster, in_sync, lost, needs_restore):
-    for name in ("server-a", "witness"):
-        cluster.reports[name]["in_sync"] = in_sync
-    cluster.stop(*lost)
-    assert ("aulario backup --final" in cluster.warnings()) == needs_restore
-    assert ("aulario replace-" in cluster.warnings()) != needs_restore
 
 
 @pytest.mark.slow
 def test_idle_primary_without_backup_and_witness_cannot_commit(cluster):
     cluster.reports["server-b"]["unreachable"] = {"server-a": [cluster.config.server("a").repair]}
-    assert "cannot commit" not in cluster.warnings()
+    assert "cannot commit" not in cluster.status().stdout
     cluster.reports["server-a"]["unreachable"] = {"witness": [cluster.config.witness.endpoint]}
-    assert cluster.warnings().startswith("cannot commit: server-a needs either server-b or the witness\n")
+    assert "down: cannot commit, because server-a needs either server-b or the witness\n" in cluster.status().stdout
     assert cluster.status("--wait", "1").exit_code == 3
 
 
@@ -170,14 +159,21 @@ def test_new_witness_names_the_servers_that_it_waits_for(cluster):
     for report in cluster.reports.values():
         report.update(epoch=0, active=False, in_sync=[])
     cluster.reports["witness"]["bootstrap"] = {"missing": ["b"], "registered": []}
-    assert cluster.warnings().startswith("the witness is waiting for server-b")
+    assert cluster.warnings().startswith("no answer from machine b (server-b, web-b)\n  on b (127.0.0.3): ")
+    assert "run `aulario join` with its bundle" in cluster.warnings()
+    assert "the witness is waiting" not in cluster.warnings()
+    assert "symptom: the witness is waiting for server-b\n" in cluster.status("--verbose").stderr
+    assert (
+        "the witness is waiting for server-b"
+        in json.loads(cluster.status("-o", "json").stdout)["diagnosis"]["symptoms"]
+    )
     assert "replace" not in cluster.warnings()
 
 
 @pytest.mark.slow
 def test_witness_that_was_joined_again_must_be_replaced(cluster):
     cluster.reports["witness"].update(epoch=0, in_sync=[], bootstrap={"missing": ["a", "b"], "registered": ["a"]})
-    assert "aulario replace-witness" in cluster.warnings()
+    assert "aulario replace-machine witness" in cluster.warnings()
     assert cluster.status("--wait", "1").exit_code == 3
 
 
@@ -193,7 +189,7 @@ def test_required_web_interface_that_is_down_fails_the_wait(cluster):
     cluster.stop("web-b")
     result = cluster.status("--wait", "1")
     assert (result.exit_code, cluster.state("web-b")) == (3, "dead")
-    assert "no answer from machine b (web-b)" in result.stderr
+    assert "no answer from web-b\n  on b (127.0.0.3): " in result.stderr
     assert "replace" not in result.stderr
 
 

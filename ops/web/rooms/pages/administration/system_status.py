@@ -12,6 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from ops.cluster.diagnosis.verdict import diagnose
 from ops.cluster.status_polling import in_sync_server_names, process_label
 from ops.text.translations import Translations, format_date_and_time
 from ops.web.actions.commands import operator_principal
@@ -52,7 +53,7 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
             request,
             "rooms/system.html",
             rows=rows,
-            silent=[row for row in rows if not row.is_alive],
+            diagnosis=diagnose(cluster_status.answers, translate.language),
             summary=_cluster_headline(cluster_status.answers["servers"], follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),
             failovers=last_failovers(follower.history, translate),

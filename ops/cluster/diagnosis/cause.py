@@ -1,0 +1,38 @@
+"""A cause of a fault, with its next step."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import NamedTuple
+
+
+class Text:
+    """The key of a text in `ops/data/diagnosis.LANGUAGE.toml`, and its fields."""
+
+    def __init__(self, key: str, /, **fields: object) -> None:
+        self.key = key
+        self.fields = fields
+
+
+class Cause(NamedTuple):
+    """A problem and its remedy.
+
+    problem      its key is the cause's `code` in JSON
+    machine      where to take the next step, or None if that is no single machine
+    step         the clauses of the next step
+    explains     the processes whose later symptoms this cause hides
+    symptom_of   this cause is hidden if an earlier one explains any of these processes
+    is_warning   whether the cluster is healthy in spite of it
+    """
+
+    problem: Text
+    machine: str | None
+    step: Sequence[Text]
+    explains: Collection[str] = ()
+    symptom_of: Collection[str] = ()
+    is_warning: bool = False
+
+
+def abbreviate_list(items: Iterable[str]) -> str:
+    unique = list(dict.fromkeys(items))
+    return ", ".join(unique) if len(unique) <= 3 else f"{unique[0]}, {unique[1]}, \N{HORIZONTAL ELLIPSIS}, {unique[-1]}"

@@ -1,0 +1,107 @@
+"""Causes that are differences between machines: revoked or unknown keys, and settings."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from nodes.keys.allow_list import PROCESS_KINDS
+from ops.cluster.diagnosis.cause import Cause, Text, abbreviate_list
+from ops.cluster.diagnosis.observations import Observations
+
+ALLOW_LISTS: Final = "allow-lists"
+"""Explained like a process, so that a rejected key hides the difference between the allow-lists."""
+
+_CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
+
+
+def find_rejected_keys(cluster: Observations) -> Iterator[Cause]:
+    """Yield a cause for each machine that uses a revoked key, and for each that has not allowed a new key yet."""
+    # The observer's files stand in for processes of its machine that are stopped, or too old to report their keys.
+    reports = [(cluster.observer["machine"], cluster.observer)]
+    reports += [(cluster.machine_of[label], process) for label, process in cluster.processes.items()]
+    reports = [(machine, report) for machine, report in reports if report.get("allowed_keys")]
+    creation_times: dict[str, str] = {}
+    for _, report in reports:
+        for keys in report["allowed_keys"].values():
+            creation_times |= keys
+
+    replaced, revoked = set(), set()
+    unknown_by_machine: dict[str | None, dict[str, str]] = {}
+    for label, process in cluster.processes.items():
+        key, kind = process["key"], label.partition("-")[0]
+        for machine, report in reports:
+            # The witness accepts no faculty or web interface, so its machine need not allow their keys.
+            is_needed = kind in (("server", "witness") if report is cluster.observer else report["key_digests"])
+            allowed = report["allowed_keys"].get(label)
+            if key is None or kind not in PROCESS_KINDS or not is_needed or key in (allowed or ()):
+                continue
+            if allowed == {}:
+                revoked.add(label)
+            elif allowed is None or creation_times.get(key, "") > max(allowed.values()):
+                unknown_by_machine.setdefault(machine, {})[label] = key
+            elif key in creation_times:  # an earlier release does not report it
+                replaced.add(label)
+
+    option = cluster.observer["cluster_option"]
+    for machine, labels in cluster.group_by_machine(replaced | revoked).items():
+        if cluster.observer["joined"] and replaced.intersection(labels) and not cluster.must_keep_running(labels):
+            problem, step = Text("replaced_machine", machine=machine), Text("switch_off", machine=machine)
+        else:
+            problem = Text("revoked_key", process=labels[0])
+            step = Text("rotate_key", principal=labels[0].replace("-", ":", 1), option=option)
+        yield Cause(problem, machine, [step], explains=[ALLOW_LISTS, *cluster.processes_on(machine)])
+
+    for rejecting_machine, keys in unknown_by_machine.items():
+        # A key that any machine has revoked must not be allowed on another.
+        for machine, labels in cluster.group_by_machine(keys.keys() - replaced - revoked).items():
+            problem = Text("unknown_key", process=labels[0])
+            step = Text("allow_key", machine=machine, file=f"{labels[0]}.{keys[labels[0]]}.toml", option=option)
+            is_warning = rejecting_machine is None  # the observer is no machine of the cluster
+            explains = [] if is_warning else [ALLOW_LISTS, *labels]
+            yield Cause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
+
+
+def find_different_settings(cluster: Observations) -> Iterator[Cause]:
+    for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
+        problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
+        restart = "restart_later" if cluster.must_keep_running(labels) else "restart"
+        step = [Text("correct_settings"), Text(restart, processes=abbreviate_list(labels))]
+        blocks = _has_blocked_link(cluster, labels) and any(name in _CONNECTION_SETTINGS for name in settings)
+        yield Cause(problem, machine, step, labels if blocks else (), symptom_of=labels, is_warning=not blocks)
+
+
+def find_different_allow_lists(cluster: Observations) -> Iterator[Cause]:
+    for machine, (labels, kinds) in _find_outliers(cluster, "key_digests").items():
+        problem = Text("keys_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(kinds))
+        step = [Text("compare_keys", option=cluster.observer["cluster_option"])]
+        blocks = _has_blocked_link(cluster, labels) and any(kind in PROCESS_KINDS for kind in kinds)
+        yield Cause(problem, None, step, labels if blocks else (), symptom_of=[ALLOW_LISTS], is_warning=not blocks)
+
+
+def _has_blocked_link(cluster: Observations, labels: Collection[str]) -> bool:
+    return any(link.source in labels or link.target in labels for link in cluster.blocked_links)
+
+
+def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[str], list[str]]]:
+    """Return, by machine, the processes whose digests in `field` differ from the majority's, and the digests' names.
+
+    Each machine has one vote, however many processes it runs. The observer's files break a tie.
+    """
+    reporters: dict[str, dict[str, list[str]]] = {}
+    for label, process in cluster.processes.items():
+        for name, digest in (process[field] or {}).items():  # earlier releases report none
+            reporters.setdefault(name, {}).setdefault(digest, []).append(label)
+
+    outliers: dict[str, tuple[list[str], list[str]]] = {}
+    for name, labels_by_digest in reporters.items():
+        votes = {}
+        for digest, labels in labels_by_digest.items():
+            votes[digest] = len(cluster.group_by_machine(labels)), digest == cluster.observer[field].get(name, "")
+        del labels_by_digest[max(votes, key=votes.__getitem__)]
+        minority = [label for labels in labels_by_digest.values() for label in labels]
+        for machine, labels in cluster.group_by_machine(minority).items():
+            machine_labels, names = outliers.setdefault(machine, ([], []))
+            machine_labels += labels
+            names.append(name)
+    return outliers

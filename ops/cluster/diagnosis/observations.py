@@ -1,0 +1,171 @@
+"""Collect the facts for a diagnosis, and derive the state of replication from them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from nodes.config.cluster import ClusterConfig
+from nodes.config.digests import server_digests, web_digests
+from nodes.keys.allow_list import AllowList
+from nodes.process.disk_space import disk_status
+from ops.cluster.status_polling import Plain, connected_processes, process_entries, process_label, should_be_running
+from ops.config.machines import MACHINE_FILE, WITNESS, list_machines
+
+
+def observe_locally(config: ClusterConfig, directory: Path | None, cluster_option: str) -> Plain:
+    """Return the facts that complete a cluster status: its `machines`, and the files of the `observer`.
+
+    `cluster_option` selects this cluster in suggested commands. `directory` is None if that option is `--config`.
+    """
+    machines: list[Plain] = []
+    own_machine, own_disk = None, None
+    for machine in list_machines(config):
+        processes = machine.process_names + [f"web-{server.name}" for server in machine.servers]
+        machines.append({"name": machine.name, "host": machine.host, "processes": processes})
+        data_directories = [server.data for server in machine.servers]
+        if machine.has_witness:
+            data_directories.append(config.witness.data)
+        data_directories += [faculty.data for faculty in machine.faculties]
+        for data in data_directories:
+            if own_machine is None and data.exists():
+                own_machine, own_disk = machine.name, disk_status(data)
+    machines[0]["processes"] += [part.name for part in config.parts]
+
+    allow_list = AllowList(config.keys)
+    observer = {
+        "machine": own_machine,
+        "joined": directory is not None and (directory / MACHINE_FILE).exists(),
+        "cluster_option": cluster_option,
+        "disk": own_disk,
+        "configuration_digests": server_digests(config) | web_digests(config),
+        "key_digests": dict(allow_list.digests),
+        "allowed_keys": allow_list.process_keys(),
+    }
+    return {"machines": machines, "observer": observer}
+
+
+class BlockedLink(NamedTuple):
+    """Endpoints of the running process `target` to which the process `source` cannot connect."""
+
+    source: str
+    target: str
+    endpoints: list[str]
+
+
+class Observations:
+    """A cluster status with its `web_interfaces` and the result of `observe_locally`.
+
+    Processes are identified by their labels, such as `server-a`, and machines by their names.
+    """
+
+    def __init__(self, status: Mapping[str, Any]) -> None:
+        self.status = status
+        self.observer: Plain = status["observer"]
+        self.processes = {process_label(process): process for process in process_entries(status)}
+        self.servers = {process_label(server): server for server in status["servers"]}
+        self.witness: Plain | None = status.get("witness")
+        self.hosts: dict[str, str] = {machine["name"]: machine["host"] for machine in status["machines"]}
+        self.machine_of: dict[str, str] = {}
+        for machine in status["machines"]:
+            self.machine_of |= dict.fromkeys(machine["processes"], machine["name"])
+
+        self.answering = {label for label, process in self.processes.items() if process["alive"]}
+        self.missing = {label for label, process in self.processes.items() if should_be_running(process)}
+        self.missing -= self.answering
+        self.connected = connected_processes(status)
+        self.is_witness_empty = self.witness is not None and bool(self.witness["bootstrap"])
+        self.primary = self._find_primary()
+        self.in_sync = self._find_in_sync_servers()
+        self.blocking_backups = self._find_backups_blocking_commit()
+        self.blocked_links = list(self._find_blocked_links())
+
+    def processes_on(self, machine: str) -> list[str]:
+        return [label for label in self.processes if self.machine_of[label] == machine]
+
+    def group_by_machine(self, labels: Iterable[str]) -> dict[str, list[str]]:
+        """Return processes by machine, both in the order of the configuration."""
+        wanted = set(labels)
+        groups: dict[str, list[str]] = {}
+        for label in self.processes:
+            if label in wanted:
+                groups.setdefault(self.machine_of[label], []).append(label)
+        return groups
+
+    @property
+    def can_commit(self) -> bool:
+        return self.primary is not None and not self.blocking_backups and not self.servers[self.primary]["waits_for"]
+
+    @property
+    def can_fail_over(self) -> bool:
+        """Whether a backup could take over from the primary."""
+        backups = (self.in_sync & self.answering) - {self.primary}
+        return not self.is_witness_empty and any(self.reaches_witness(backup) for backup in backups)
+
+    def must_keep_running(self, labels: Iterable[str]) -> bool:
+        """Return whether stopping these processes would stop a cluster that still commits."""
+        return self.can_commit and not self.can_fail_over and not self.in_sync.isdisjoint(labels)
+
+    def reaches_witness(self, server: str) -> bool:
+        if self.witness is None:
+            return True  # NATS has the log
+        if self.servers[server]["awaited_witness"]:
+            return False  # it ignores every witness until the new one has a register
+        connected = self.servers[server]["connected"]
+        # Releases before 0.3.0 do not report their connections.
+        return self.witness["alive"] if connected is None else WITNESS in connected
+
+    def is_replicating(self, label: str) -> bool:
+        """Return whether other processes show that a server works, whether or not it answers the observer."""
+        if label == self.primary:
+            return True
+        # A primary that reaches the witness removes a failed backup within seconds.
+        return self.can_commit and label in self.in_sync and self.reaches_witness(str(self.primary))
+
+    def _find_primary(self) -> str | None:
+        active = [label for label, server in self.servers.items() if server["active"]]
+        if active:
+            return max(active, key=lambda label: self.servers[label]["epoch"])
+        # The primary's HTTP port may be closed to the observer, while its clients receive its heartbeats.
+        followed = {f"server-{process['follows']}" for process in self.processes.values() if process.get("follows")}
+        return min((followed & self.servers.keys()) - self.answering, default=None)
+
+    def _find_in_sync_servers(self) -> set[str]:
+        if self.witness is None:
+            return {label for label, server in self.servers.items() if server["ready"]}
+        newest = max(*self.servers.values(), self.witness, key=lambda process: process["epoch"] or 0)
+        return {f"server-{name}" for name in newest["in_sync"] or ()} & self.servers.keys()
+
+    def _find_backups_blocking_commit(self) -> list[str]:
+        """Return the in-sync backups that cannot acknowledge, if the primary has no witness to remove them (R3).
+
+        An idle primary does not notice this state, so it is derived from the primary's connections.
+        """
+        if self.primary is None or self.witness is None:
+            return []
+        unreachable = self.servers[self.primary]["unreachable"] or {}
+        if WITNESS not in unreachable and not self.is_witness_empty:
+            return []
+        backups = []
+        for label in sorted(self.in_sync - {self.primary}):
+            backup = self.servers[label]
+            # A backup fetches and acknowledges over its own connections to the primary.
+            is_cut_off = self.primary in (backup["unreachable"] or {})
+            is_down = label in unreachable and not backup["alive"]
+            has_new_disk = backup["ready"] is False
+            if is_cut_off or is_down or has_new_disk:
+                backups.append(label)
+        return backups
+
+    def _find_blocked_links(self) -> Iterator[BlockedLink]:
+        for source, process in self.processes.items():
+            unreachable = dict(process.get("unreachable") or {})
+            for name, endpoints in (process.get("unreached") or {}).items():
+                unreachable[f"server-{name}"] = endpoints
+            # A web interface with a key is connected to the primary as soon as it receives a heartbeat.
+            if process.get("kind") == "web" and process["key"] and not process["follows"] and self.primary:
+                unreachable[self.primary] = [self.servers[self.primary][port] for port in ("requests", "heartbeats")]
+            for target, endpoints in unreachable.items():
+                if target in self.answering:
+                    yield BlockedLink(source, target, endpoints)

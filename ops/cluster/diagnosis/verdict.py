@@ -1,0 +1,143 @@
+"""Turn observations into one verdict and the independent causes, each with its next step."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from ops.cluster.diagnosis import mismatch_causes, process_causes, replication_causes
+from ops.cluster.diagnosis.cause import Cause, Text
+from ops.cluster.diagnosis.observations import Observations
+from ops.cluster.status_polling import why_cluster_not_ready
+from ops.text.translations import Translations
+
+HEALTHY, AT_RISK, DOWN = "healthy", "at risk", "down"
+
+CAUSE_FINDERS: Final = (
+    process_causes.find_used_ports,
+    mismatch_causes.find_rejected_keys,
+    process_causes.find_full_disks,
+    mismatch_causes.find_different_settings,
+    mismatch_causes.find_different_allow_lists,
+    process_causes.find_missing_processes,
+    process_causes.find_blocked_links,
+    replication_causes.find_empty_witness,
+    replication_causes.find_lost_log,
+    replication_causes.find_different_states,
+    replication_causes.find_waiting_servers,
+    replication_causes.find_waiting_interfaces,
+    replication_causes.find_clock_skew,
+)
+"""Each comes before those that find its symptoms."""
+
+
+class ReportedCause(NamedTuple):
+    """A cause in the reader's language. `next_step` begins with its machine if the cluster has several."""
+
+    code: str
+    message: str
+    machine: str | None
+    next_step: str
+    warning: bool
+
+
+class Diagnosis(NamedTuple):
+    """The verdict, its explanation, the causes with the warnings last, and the symptoms that they hide."""
+
+    verdict: str
+    summary: str
+    causes: list[ReportedCause]
+    symptoms: list[str]
+
+
+def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
+    """Return the diagnosis of a cluster status (see `Observations`), such as the output of `status -o json`."""
+    cluster, translate = Observations(status), _load_texts(language)
+    causes, symptoms = _separate_causes_from_symptoms(cluster)
+    has_fault = any(not cause.is_warning for cause in causes)
+    if not has_fault and (reason := why_not_ready(status)):
+        # The cluster is between two states, for example in a failover.
+        causes.append(Cause(Text("not_ready", reason=reason), None, [Text("repeat_status")]))
+        has_fault = True
+    causes.sort(key=lambda cause: cause.is_warning)
+
+    verdict, summary = _find_verdict(cluster, has_fault=has_fault)
+    return Diagnosis(
+        verdict,
+        translate(f"verdicts.{summary.key}", **summary.fields),
+        [_report(cluster, cause, translate) for cause in causes],
+        [_report(cluster, symptom, translate).message for symptom in symptoms],
+    )
+
+
+def why_not_ready(status: Mapping[str, Any]) -> str | None:
+    """Return why `status --wait` must keep waiting, or None once the cluster would survive the loss of a machine."""
+    if reason := why_cluster_not_ready(dict(status)):
+        return reason
+    cluster = Observations(status)
+    if cluster.is_witness_empty:
+        return "the witness has no register"
+    if cluster.blocking_backups:
+        return f"{cluster.primary} cannot commit"
+    for label, process in cluster.processes.items():
+        if label in cluster.servers and not cluster.reaches_witness(label):
+            return f"{label} cannot connect to the witness"
+        if process["disk"] and (process["disk"]["full"] or process["disk"]["read_only"]):
+            return f"{label} cannot write to its disk"
+        if process.get("expected") and process["waits_for"]:
+            return f"{label}: {process['waits_for']}"
+    # After a failover, the cluster needs the connections to the backup too.
+    for link in cluster.blocked_links:
+        if cluster.processes[link.source].get("expected", True):
+            return f"{link.source} cannot connect to {link.target}"
+    return None
+
+
+def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[Cause], list[Cause]]:
+    causes: list[Cause] = []
+    symptoms: list[Cause] = []
+    explained: set[str] = set()
+    for find_causes in CAUSE_FINDERS:
+        found = list(find_causes(cluster))
+        for cause in found:
+            (causes if explained.isdisjoint(cause.symptom_of) else symptoms).append(cause)
+        # Only now, because causes of one kind are independent of each other.
+        for cause in found:
+            explained.update(cause.explains)
+    return causes, symptoms
+
+
+def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]:
+    if cluster.primary is None:
+        return DOWN, Text("no_primary")
+    if cluster.blocking_backups:
+        return DOWN, Text("no_backup_or_witness", primary=cluster.primary, backups=", ".join(cluster.blocking_backups))
+    if not cluster.can_commit:
+        return DOWN, Text("cannot_commit", primary=cluster.primary)
+    if not has_fault:
+        return HEALTHY, Text("healthy")
+    if cluster.witness is not None and cluster.in_sync == {cluster.primary}:
+        return AT_RISK, Text("one_copy", primary=cluster.primary)
+    # The connections of a backup that does not answer the observer are unknown.
+    if not cluster.can_fail_over and cluster.in_sync - {cluster.primary} <= cluster.answering:
+        return AT_RISK, Text("no_failover", primary=cluster.primary)
+    return AT_RISK, Text("degraded")
+
+
+def _report(cluster: Observations, cause: Cause, translate: Translations) -> ReportedCause:
+    next_step = "; ".join(translate(f"steps.{clause.key}", **clause.fields) for clause in cause.step)
+    if cause.machine is not None and len(cluster.hosts) > 1:
+        next_step = translate("on_machine", machine=cause.machine, host=cluster.hosts[cause.machine], step=next_step)
+    message = translate(f"causes.{cause.problem.key}", **cause.problem.fields)
+    if cause.is_warning:
+        message = translate("warning", message=message)
+    return ReportedCause(cause.problem.key, message, cause.machine, next_step, cause.is_warning)
+
+
+@cache
+def _load_texts(language: str) -> Translations:
+    path = Path(__file__).parents[2] / f"data/diagnosis.{language}.toml"
+    return Translations(language, tomllib.loads(path.read_text(encoding="utf-8")))

@@ -1,0 +1,161 @@
+"""The diagnosis of observations that tests/links/test_diagnosis.py recorded from real faults, and of variations."""
+
+import ast
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from ops.cluster import diagnosis as package
+from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
+from ops.cluster.status_polling import process_entries, process_label
+from tests.unit.ops.text.test_translations import fields
+
+RECORDINGS = Path(__file__).with_name("observations")
+EXPECTED = {
+    "full-disk-a": ("at risk", "the disk of machine a is full"),
+    "full-disk-b": ("at risk", "the disk of machine b is full"),
+    "full-disk-witness": ("at risk", "the disk of machine witness is full"),
+    "full-disk-stopped-a": ("at risk", "the disk of machine a is full"),
+    "full-disk-stopped-b": ("at risk", "the disk of machine b is full"),
+    "nearly-full-disk": ("healthy", "warning: the disk of machine b has only 2 of 67 MB free"),
+    "one-way-firewall": ("at risk", "server-b cannot connect to server-a at tcp://10.0.0.11:5556, "),
+    "witness-port-closed": ("at risk", "server-b cannot connect to witness at tcp://10.0.0.13:5560"),
+    "request-port-closed": ("at risk", "faculty-1 cannot connect to server-b at tcp://10.0.0.12:5565"),
+    "status-ports-closed": ("at risk", "machine a is working, but does not answer this machine"),
+    "paused-backup": ("at risk", "running, but not responding: server-b"),
+    "machine-a-off": ("at risk", "no answer from machine a (server-a, web-a)"),
+    "machine-witness-off": ("at risk", "no answer from machine witness (witness, faculty-1)"),
+    "observer-unplugged": ("down", "no answer from any other machine (a, witness)"),
+    "wrong-address": ("at risk", "the configuration differs on machine b (server-b, web-b): servers"),
+    "replaced-machine-returns": ("at risk", "machine b was replaced, but the old one is running"),
+    "new-keys-not-accepted": ("at risk", "the new key of server-b is not allowed on every machine yet"),
+    "new-witness-not-accepted": ("at risk", "the new key of witness is not allowed on every machine yet"),
+    "witness-bundle-reused": ("at risk", "the witness has no register, because it joined with a bundle that"),
+    "web-interface-dead": ("at risk", "no answer from web-a"),
+}
+
+
+def recorded(name):
+    """Return a recording, and its processes by label."""
+    status = json.loads((RECORDINGS / f"{name}.json").read_text())
+    return status, {process_label(process): process for process in process_entries(status)}
+
+
+def codes(status):
+    return [cause.code for cause in diagnose(status).causes]
+
+
+def test_healthy_cluster_has_no_cause_and_is_ready():
+    status, _ = recorded("healthy")
+    diagnosis = diagnose(status)
+    assert (diagnosis.verdict, diagnosis.causes, diagnosis.symptoms, why_not_ready(status)) == ("healthy", [], [], None)
+
+
+@pytest.mark.parametrize("name", EXPECTED)
+def test_fault_has_one_cause_and_fails_the_wait_unless_it_is_a_warning(name):
+    status, _ = recorded(name)
+    diagnosis, (verdict, message) = diagnose(status), EXPECTED[name]
+    [cause] = diagnosis.causes
+    assert (diagnosis.verdict, cause.message[: len(message)]) == (verdict, message)
+    assert (why_not_ready(status) is None) == (verdict == "healthy")
+    assert "restore" not in cause.next_step, "a primary could commit in each of these faults"
+    [translated] = diagnose(status, "es").causes
+    assert translated.code == cause.code and translated.message != cause.message
+
+
+def test_no_line_suggests_restarting_the_only_copy():
+    status, processes = recorded("one-way-firewall")
+    assert processes["server-b"]["waits_for"].endswith("restart a")
+    diagnosis = diagnose(status)
+    assert diagnosis.summary == "at risk: only one copy of new events, on server-a; do not stop, restart or rebuild it"
+    assert "server-b waits: only a server that is in sync can become primary" in diagnosis.symptoms
+    assert "restart" not in repr([diagnosis.causes, diagnosis.symptoms])
+
+
+def test_different_settings_on_the_only_copy_wait_for_a_second_one():
+    status, processes = recorded("one-way-firewall")
+    processes["server-a"]["configuration_digests"]["timing"] = "other"
+    firewall, settings = diagnose(status).causes
+    assert (firewall.code, settings.code, settings.warning) == ("blocked_link", "settings_differ", True)
+    assert "keep server-a running" in settings.next_step
+
+
+def test_dead_web_interface_is_started_without_restarting_its_server():
+    [cause] = diagnose(recorded("web-interface-dead")[0]).causes
+    assert cause.next_step == "on a (10.0.0.11): start its systemd unit, or run `aulario web --dir cluster`"
+
+
+def test_revoked_key_is_never_to_be_allowed():
+    status, processes = recorded("replaced-machine-returns")
+    assert "keys allow" not in repr(diagnose(status))
+    # Here the key was revoked without a replacement, and the witness's machine has never known the server.
+    processes["server-a"]["allowed_keys"]["server-b"] = {}
+    processes["server-a"]["allowed_keys"]["web-b"] = processes["server-b"]["allowed_keys"]["web-b"]
+    del processes["witness"]["allowed_keys"]["server-b"]
+    [cause] = diagnose(status).causes
+    assert "`aulario keys rotate server:b --dir cluster`" in cause.next_step
+
+
+def test_replaced_machine_is_not_switched_off_while_it_has_the_only_copy():
+    status, processes = recorded("replaced-machine-returns")
+    processes["server-a"].update(active=False)
+    processes["server-b"].update(active=True, epoch=99, in_sync=["b"], waits_for=None)
+    assert codes(status)[0] == "revoked_key"
+
+
+def test_independent_causes_are_each_named_and_warnings_come_last():
+    status, processes = recorded("witness-port-closed")
+    processes["server-a"]["clock_skew_s"] = 3599.8
+    processes["server-a"]["disk"]["free_bytes"] = 2_000_000
+    processes["witness"]["disk"]["read_only"] = True
+    diagnosis = diagnose(status)
+    assert codes(status) == ["disk_read_only", "blocked_link", "disk_filling", "clock_behind"]
+    assert diagnosis.summary.startswith("at risk: no server can take over from server-a")
+    assert diagnosis.causes[-1].message == "warning: clock skew: log time is 3,600 s ahead of the clock of server-a"
+
+
+def test_connections_that_fail_in_both_directions_are_one_cause():
+    status, processes = recorded("one-way-firewall")
+    processes["server-a"]["unreachable"] = {"server-b": ["tcp://10.0.0.12:5566"]}
+    assert codes(status) == ["partition"]
+
+
+def test_deposed_primary_does_not_hide_the_single_copy():
+    status, processes = recorded("healthy")
+    processes["server-b"].update(active=True, epoch=99, in_sync=["b"])
+    assert "only one copy of new events, on server-b" in diagnose(status).summary
+
+
+@pytest.mark.parametrize(("in_sync", "step"), [(["b"], "aulario replace-machine a"), (["a"], "aulario backup --final")])
+def test_restore_is_offered_only_if_the_lost_machine_had_the_only_copy(in_sync, step):
+    status, processes = recorded("machine-a-off")
+    for process in processes.values():
+        process.update(follows=None)
+    processes["server-b"].update(active=in_sync == ["b"], in_sync=in_sync)
+    processes["witness"].update(in_sync=in_sync)
+    assert step in diagnose(status).causes[0].next_step
+
+
+def test_new_witness_that_waits_for_a_stopped_server_is_a_symptom():
+    diagnosis = diagnose(recorded("new-witness-waits")[0])
+    assert diagnosis.summary == "down: cannot commit, because server-a needs either server-b or the witness"
+    assert [cause.code for cause in diagnosis.causes] == ["machine_down"]
+    assert "the witness is waiting for server-b" in diagnosis.symptoms
+
+
+def test_witness_that_can_never_be_rebuilt_needs_a_final_backup_and_a_restore():
+    [cause] = diagnose(recorded("witness-unrecoverable")[0]).causes
+    assert cause.message.endswith("the lost data directory of server-b")
+    assert re.fullmatch(r"on a .*`aulario backup --final TARGET --dir cluster`.*`aulario restore`", cause.next_step)
+
+
+def test_every_text_is_used_and_exists_in_both_languages():
+    english, spanish = (dict(fields(_load_texts(language)._tables)) for language in ("en", "es"))
+    assert english == spanish
+    source = "".join(path.read_text() for path in Path(package.__file__).parent.glob("*.py"))
+    literals = {node.value for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant)}
+    keys = {key.rpartition(".")[2] for key in english}
+    assert keys <= literals
+    assert set(re.findall(r'Text\(\s*"(\w+)"', source)) <= keys
