@@ -9,6 +9,7 @@ D/keys                keys and the allow-list (nodes.keys.public_keys)
 D/logs/NAME.log       each process's log
 D/run/cluster.toml    the effective configuration, including the options of `up`
 D/run/processes.json  the processes that `up` started
+D/run/tour.csv        a course list to try importing; exists only while `aulario tour` runs
 D/run/holder.lock     locked by the running `up`
 """
 
@@ -64,6 +65,11 @@ def run_directory(directory: Path) -> Path:
 def running_config_path(directory: Path) -> Path:
     """Return the path of the effective configuration of a running cluster."""
     return run_directory(directory) / "cluster.toml"
+
+
+def tour_list_path(directory: Path) -> Path:
+    """Return the path of the changed course list that a running tour offers."""
+    return run_directory(directory) / "tour.csv"
 
 
 def log_directory(directory: Path) -> Path:

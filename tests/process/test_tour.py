@@ -1,4 +1,4 @@
-"""`aulario tour` with real processes, up to its first failover."""
+"""`aulario tour` with real processes, up to its first failover, and the things that it suggests to try."""
 
 from __future__ import annotations
 
@@ -12,6 +12,42 @@ from ops.lab.drills.faults import is_process_alive
 from tests.process.running_cluster import spawn, wait_for
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
+from tests.web.client import Client, Upload
+
+
+def follow_the_suggestions(page):
+    page.goto("/hoy")
+    page.click("Watch the next failover")
+    assert re.search("Last failovers.*Detection.* ms", page.text("main"))
+
+    page.goto("/hoy")
+    page.click("Place a class")
+    page.click(page.find_all("#remedies a.button")[0])
+    page.fill("#motivo", "Make room")
+    page.submit()
+    page.submit()
+    page.goto("/hoy")
+    page.click("Place a class")
+    page.click(page.find("#remedies button"))
+    assert page.text("h1").startswith("Cátedra de Paz 01 in ")
+
+    page.goto("/hoy")
+    assert page.text("#tour-book") == "Book a room"
+    changed_list = page.click("Download the list")
+    page.click("Import a changed list")
+    page.upload("#archivo", Upload(changed_list.filename, changed_list.content))
+    page.submit()
+    assert re.search(r"1 new\s*2 changed\s*310 unchanged.*All 313 sections get a room", page.text("main"))
+    page.submit()
+    assert "All were sent" in page.text("main")
+
+    page.goto("/hoy")
+    page.click("Close a room")
+    page.check('[value="Nogal 101"]')
+    page.fill("#motivo", "Leak")
+    page.submit()
+    page.submit()
+    assert re.search(r"Done\. \d+ sections got other rooms", page.text("main"))
 
 
 def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up(tmp_path):
@@ -31,10 +67,12 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
                 line = tour.stdout.readline()
                 assert line, console.read_text()
                 welcome += line
-            assert re.search(r"http://127\.0\.0\.1:\d+/entrar#", welcome)
+            link = re.search(r"(http://127\.0\.0\.1:\d+)/entrar#\S+", welcome)
+            # Only a path, which cannot be broken, may be longer.
+            assert all(len(line) <= 100 or str(scratch) in line for line in welcome.splitlines())
             assert "apt-get install prometheus" in welcome
 
-            [command] = re.findall(r".* replay --.*", welcome)
+            [command] = re.findall(r".* replay --.*", welcome.replace("\\\n", ""))
             audit = subprocess.run(command, shell=True, env={}, cwd="/", capture_output=True, timeout=WITHIN_S)
             assert audit.returncode == 0, audit.stderr
             assert "Reparación del techo" in audit.stdout.decode()
@@ -50,6 +88,10 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
                 return "Expired" in types and {"Reserved", "Confirmed", "Released"} <= set(types[last_epoch:])
 
             wait_for(has_served_since_the_failover, "every kind of traffic")
+
+            page = Client(link[1], "en")
+            page.sign_in(link[0])
+            follow_the_suggestions(page)
             pids = read_process_ids(directory).values()
         finally:
             tour.terminate()

@@ -41,3 +41,4 @@ def test_first_steps_lead_from_a_trial_booking_to_a_full_calendar(tmp_path):
         assert page.count(".day-grid .is-weekly") == courses.text.count(",Mon")
         page.goto("/hoy")
         assert not page.count("#first-steps")
+        assert not page.count("#tour")

@@ -7,7 +7,8 @@ import os
 import shutil
 import signal
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
@@ -21,7 +22,7 @@ from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_c
 from ops.cluster.listen_address import IpAddress, listen_option
 from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
-from ops.config.directory import prepare_cluster
+from ops.config.directory import prepare_cluster, tour_list_path
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.lab.tour.client import TourClient
@@ -70,10 +71,10 @@ def tour(
         rooms = format_catalog_csv(campus_rooms())
         config = prepare_cluster(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
         set_display_zone(config.time_zone)
-        term = InventedTerm(config.term, today())
+        term = InventedTerm(config.term, today(), config.faculty_names())
         with running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster:
             start_web(cluster, cluster_dir, web_listen)  # before ZeroMQ starts threads, which rule out a quick fork
-            with open_load_driver(cluster) as driver:
+            with open_load_driver(cluster) as driver, _offer_changed_list(cluster_dir, term):
                 client = TourClient(driver)
                 closure_seq = client.populate_term(term)
                 if metrics_listen is not None:
@@ -86,6 +87,17 @@ def tour(
                 with suppress(KeyboardInterrupt):
                     print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
                     supervise(cluster, cluster_dir, [monitor], restart=True, on_turn=activity.run_due_actions)
+
+
+@contextmanager
+def _offer_changed_list(directory: Path, term: InventedTerm) -> Iterator[None]:
+    """Write the file that makes the start page show what to try, and remove it, since the cluster may be kept."""
+    path = tour_list_path(directory)
+    path.write_text(term.changed_course_list(), encoding="utf-8-sig")
+    try:
+        yield
+    finally:
+        path.unlink(missing_ok=True)
 
 
 def _unset_cluster_variables() -> None:

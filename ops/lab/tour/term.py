@@ -5,16 +5,17 @@ from __future__ import annotations
 import random
 import tomllib
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import date, timedelta
 from importlib import resources
 from typing import Any, Final, NamedTuple
 
+from nodes.imports.requests import read_requests
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
 from projections.rooms.commands import Amendment, Change
-from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 
 WEEKS: Final = 16
 CURRENT_WEEK: Final = 8
@@ -36,9 +37,13 @@ TIME_SLOTS: Final = {
 }
 """Weekends are as busy as weekdays, because the calendar opens on today."""
 
+DAY_NAMES: Final = ("Lun", "Mar", "Mié", "Jue", "Vie", "Sáb", "Dom")
 OCCUPANCY: Final = 0.75
 SEED: Final = 1
-AUDITORIUM: Final = "Auditorio"
+FREE_TIME: Final = "20:00-21:30"
+"""A time after all of TIME_SLOTS, at which the changed list finds every room free."""
+
+SEATS_SHORT: Final = 3
 CLOSED_ROOM: Final = "Ceiba 102"
 
 
@@ -50,6 +55,7 @@ class Section(NamedTuple):
     course: str
     room: Room
     days: tuple[str, ...]
+    times: str
     requirements: Requirements
 
     def to_request(self) -> ProgramRequest:
@@ -60,14 +66,29 @@ class Section(NamedTuple):
 
 
 class InventedTerm:
-    """A term that is half over on `today`, with a closure, a cancelled meeting and a denied section on that day."""
+    """A term that is half over on `today`, with a denied section, and a closure and a cancellation on that day."""
 
-    def __init__(self, name: str, today: date) -> None:
+    def __init__(self, name: str, today: date, faculty_names: Mapping[int, str]) -> None:
         self.name = name
         self.today = today
         self.first = today - timedelta(days=today.weekday(), weeks=CURRENT_WEEK - 1)
         self.last = self.first + timedelta(weeks=WEEKS, days=-1)
-        self.sections = list(_plan_sections())
+        # The sections are read as an import would read them, so that importing the changed list recognizes them.
+        planned = list(_plan_sections())
+        imported = read_requests(_format_course_list(planned).encode(), name, faculty_names, cross_listing=False)
+        self.sections = [
+            section._replace(transaction_id=request.transaction_id, requirements=request.fit or ANY)
+            for section, request in zip(planned, imported.requests, strict=True)
+        ]
+
+    def changed_course_list(self) -> str:
+        """Return the term's list as CSV, in which one section has grown, one has another time, and one is new."""
+        *unchanged, grown, rescheduled = [section for section in self.sections if section.room.kind != LAB]
+        labs = [section for section in self.sections if section.room.kind == LAB]
+        grown = grown._replace(requirements=grown.requirements._replace(seats=grown.room.seats + SEATS_SHORT))
+        rescheduled = rescheduled._replace(times=FREE_TIME)
+        new = unchanged[0]._replace(course="Robótica", times=FREE_TIME)
+        return _format_course_list([grown, rescheduled, new, *unchanged, *labs])
 
     def build_term_dates_request(self) -> DatesRequest:
         monday = self.first + timedelta(weeks=BREAK_WEEK - 1)
@@ -75,11 +96,16 @@ class InventedTerm:
         return DatesRequest("dates", self.name, str(self.first), str(self.last), (term_break,))
 
     def section_to_be_denied(self) -> Section:
-        """Return a section that is denied: it only fits the auditorium, which another section has at that time."""
-        in_auditorium = [section for section in self.sections if section.room.id == AUDITORIUM]
-        rival = next(filter(self._meets_today, in_auditorium))
-        requirements = rival.requirements._replace(seats=150, group="01")
-        return rival._replace(transaction_id="late-section", course="Cátedra de Paz", requirements=requirements)
+        """Return a section that is just too large for the free rooms, but fits if a smaller section moves to one."""
+        classrooms = {room for room in campus_rooms() if room.kind == CLASSROOM}
+        for rival in self.sections:
+            hours = rival.requirements.hours
+            occupied = {section.room for section in self.sections if section.requirements.hours == hours}
+            free_seats = max(room.seats for room in classrooms - occupied)
+            if rival.requirements.seats <= free_seats <= rival.room.seats - SEATS_SHORT:
+                requirements = Requirements(seats=free_seats + SEATS_SHORT, hours=hours, group="01")
+                return rival._replace(transaction_id="late-section", course="Cátedra de Paz", requirements=requirements)
+        raise AssertionError("the invented term has no such section")
 
     def build_room_closure_request(self) -> PlacementsRequest:
         """Return a closure of ten days. The primary chooses other rooms for the displaced sections."""
@@ -144,7 +170,18 @@ def _plan_sections() -> Iterator[Section]:
                     hours=parse_meeting_times(f"{day} {times}" for day in days),
                     group=f"{section_counts[course]:02}",
                 )
-                yield Section(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, requirements)
+                yield Section(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, times, requirements)
+
+
+def _format_course_list(sections: Iterable[Section]) -> str:
+    lines = ["Facultad,Asignatura,Grupo,Estudiantes,Laboratorios,Días,Inicio,Fin"]
+    for section in sections:
+        group, seats = section.requirements.group, section.requirements.seats
+        days = " ".join(DAY_NAMES[DAYS.index(day)] for day in section.days)
+        labs = 1 if section.room.kind == LAB else ""
+        start, end = section.times.split("-")
+        lines.append(f"{section.faculty_id},{section.course},{group},{seats},{labs},{days},{start},{end}")
+    return "\n".join(lines) + "\n"
 
 
 def _random_time_slots(rng: random.Random) -> Iterator[tuple[tuple[str, ...], str]]:

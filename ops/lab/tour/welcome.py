@@ -18,17 +18,19 @@ from ops.terminal.wrapping import echo, terminal_width
 DASHBOARD_URL: Final = f"{GRAFANA_URL}/d/aulario-cluster?from=now-5m&to=now"
 """The dashboard's default range would squeeze the tour's first minutes against its right edge."""
 
+WIDTH_MAX: Final = 100
+
 
 def print_welcome(
     ready_status: Mapping[str, Any], directory: Path, term: InventedTerm, closure_seq: int, *, has_gateway: bool
 ) -> None:
     """Describe the term, and print the link and commands to try."""
     echo(
-        f"\nTerm {term.name} is in week {CURRENT_WEEK} of {WEEKS}, with {len(term.sections)} sections. "
+        f"\nTerm {term.name} is in week {CURRENT_WEEK} of {WEEKS}, with {len(term.sections)} sections.\n"
         f"Today {CLOSED_ROOM} is closed, a meeting is cancelled, and a section has no room."
     )
     if "web" in ready_status:
-        echo("\nSign in. A link works once, within ten minutes; the command prints another:")
+        echo("\nSign in to see what to try. A link works once, within ten minutes; the command prints another:")
         click.echo(INDENT + ready_status["web"]["url"])
         _print_command(_aulario_command("web", "link", "--dir", str(directory)))
 
@@ -39,14 +41,14 @@ def print_welcome(
     if "prometheus" in ready_status:
         url = ready_status["prometheus"]["url"]
         echo(f"\nPrometheus is at {url}. Start Grafana with this command:")
-        print_grafana_command(url, terminal_width())
+        print_grafana_command(url, _width())
         click.echo(f"Then open {DASHBOARD_URL}")
     elif not has_gateway:
-        echo("\nFor the Grafana dashboards, install Prometheus (apt-get install prometheus) and start the tour again.")
+        echo("\nFor the Grafana dashboards, run `apt-get install prometheus` and start the tour again.")
 
     echo(
-        "\nThe library's rooms are being booked and released. The primary is killed in 20 seconds, and then every "
-        "two minutes. Press Ctrl-C to end the tour.\n"
+        "\nThe library's rooms are being booked and released.\n"
+        "The primary is killed in 20 seconds, and then every two minutes. Press Ctrl-C to end the tour.\n"
     )
 
 
@@ -58,4 +60,8 @@ def _aulario_command(*arguments: str) -> str:
 
 
 def _print_command(command: str) -> None:
-    click.echo(wrap_command(INDENT + command, terminal_width()))
+    click.echo(wrap_command(INDENT + command, _width()))
+
+
+def _width() -> int:
+    return min(terminal_width() or WIDTH_MAX, WIDTH_MAX)

@@ -20,7 +20,7 @@ from ops.web.live.cluster_status import ClusterStatusCache
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
-from ops.web.rooms.pages import today
+from ops.web.rooms.pages import today, tour
 from ops.web.rooms.pages.administration import access, log, system_status, term_dates, terms
 from ops.web.rooms.pages.bookings import (
     booking,
@@ -65,7 +65,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
-            *today.build_routes(config, follower, map_builder),
+            *today.build_routes(config, directory, follower, map_builder),
+            *tour.build_routes(directory),
             *rooms.build_routes(config, follower, map_builder),
             *week.build_routes(config, follower, map_builder),
             *calendars.build_routes(follower, map_builder),

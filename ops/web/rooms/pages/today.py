@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from functools import partial
+from pathlib import Path
 from typing import Final
 from urllib.parse import urlencode
 
@@ -24,6 +25,7 @@ from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
+from ops.web.rooms.pages.tour import LIST_PATH, tour_links
 from ops.web.rooms.views.links import free_rooms_url
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
@@ -39,7 +41,9 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 """The query parameters that the page's own links preserve."""
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(
+    config: ClusterConfig, directory: Path, follower: LogFollower, map_builder: RoomMapBuilder
+) -> Sequence[BaseRoute]:
     """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
 
@@ -93,6 +97,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
             is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
+            tour_links=tour_links(directory, person, overview),
+            tour_list_url=LIST_PATH,
         )
 
     async def redirect_to_day_grid(request: Request) -> Response:

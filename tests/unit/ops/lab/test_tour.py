@@ -11,7 +11,7 @@ import pytest
 
 from nodes.config.cluster import BOTH
 from nodes.rooms.catalog_file import create_configured_machine, format_catalog_csv
-from nodes.rooms.server.frontend_core import _COMMANDS
+from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
 from ops.config.directory import prepare_cluster
@@ -22,6 +22,8 @@ from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Reserve
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import CANCELLED, MOVED, DatedSchedule
+from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.shortfalls import RemedyKind, shortfall_of
 from tests.unit.rooms.driver import Driver
 
 NEW_YEAR_WEEK = [date(2026, 12, 27) + timedelta(days) for days in range(7)]
@@ -34,7 +36,7 @@ class InProcessCluster:
     def __init__(self, directory, today):
         self.config = prepare_cluster(directory, pattern=BOTH, rooms=format_catalog_csv(campus_rooms()), overrides={})
         self.driver = Driver(create_configured_machine(self.config))
-        self.term = InventedTerm(self.config.term, today)
+        self.term = InventedTerm(self.config.term, today, self.config.faculty_names())
         self.program_ids = {
             (faculty.id, name): number for faculty in self.config.faculties for number, name in faculty.programs.items()
         }
@@ -53,7 +55,7 @@ class InProcessCluster:
         if isinstance(message, Reserve):
             return self.driver.do(message)
         actor = "operator:local" if faculty_id is None else f"faculty:{faculty_id}"
-        return self.driver.do(_COMMANDS[type(message)](actor=actor, **message._asdict()))
+        return self.driver.do(REQUEST_TYPES[type(message)].command(actor=actor, **message._asdict()))
 
     def schedule(self):
         history = RequestHistory.of(self.driver.batches)
@@ -83,6 +85,13 @@ def test_the_term_is_full_today_and_has_a_closure_a_cancellation_and_a_denial(to
             closed_rooms.append(room.id)
     assert closed_rooms == [CLOSED_ROOM]
     assert changes[CANCELLED] == 1 and changes[MOVED] >= 3
+
+    history = RequestHistory.of(cluster.driver.batches)
+    denial = history.decided[len(cluster.grants)]
+    remedies = shortfall_of(history, denial, build_explanation(history, denial), today).remedies
+    students = cluster.term.section_to_be_denied().requirements.seats
+    assert remedies[0].kind == RemedyKind.MOVE_OTHER
+    assert all(remedy.seats > 0.9 * students for remedy in remedies if remedy.kind == RemedyKind.FEWER_SEATS)
 
 
 def test_the_dashboard_link_names_the_cluster_dashboard():
