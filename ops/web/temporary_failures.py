@@ -45,9 +45,9 @@ class TemporaryFailureMiddleware:
             held_messages.clear()
             if is_disk_error:
                 logging.getLogger(__name__).warning("could not write to the disk: %s", error)
-                response = unavailable_response(scope, "this web interface could not write to its disk", "refusal.503")
+                response = unavailable_response(scope, "this web interface could not write to its disk", "refusal.disk")
             else:
-                response = unavailable_response(scope, "this web interface is stopping", "refusal.503")
+                response = unavailable_response(scope, "this web interface is stopping", "refusal.stopping")
             await response(scope, receive, send)
         finally:
             for message in held_messages:

@@ -58,3 +58,12 @@ def test_request_that_outlasts_the_shutdown_gets_503(api, writer, monkeypatch):
         response = connection.getresponse()
         assert (response.status, response.headers["Retry-After"]) == (503, "1")
         assert "is stopping" in json.loads(response.read())["detail"]
+
+
+def test_page_names_the_full_disk(api, monkeypatch):
+    monkeypatch.setattr(authentication.UserSessions, "sign_in", lambda *_: Path("/dev/full").write_text("session"))
+    headers = {"Content-Type": "application/x-www-form-urlencoded", "Origin": api.url, "Accept-Language": "en"}
+    with closing(api.connect()) as connection:
+        connection.request("POST", "/entrar", "codigo=AAAA", headers)
+        response = connection.getresponse()
+        assert (response.status, b"could not write to its disk" in response.read()) == (503, True)

@@ -22,9 +22,9 @@ _LATENCIES: Final = "recent_latencies_us"
 class ClusterStatusCache:
     """Poll all processes on demand, at most once per second. Use it only from the event loop's thread."""
 
-    def __init__(self, config: ClusterConfig, directory: Path | None = None) -> None:
+    def __init__(self, config: ClusterConfig, directory: Path) -> None:
         self._config = config
-        self._directory = directory or config.keys.parent
+        self._directory = directory
         self._lock = asyncio.Lock()
         self._last_poll_s = float("-inf")
         self._status_by_process: Mapping[str, Any] = {}

@@ -91,7 +91,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *log.build_routes(follower, map_builder, verifier),
             *access.build_routes(config, follower.history),
             *(public_timetable.build_routes(follower, map_builder) if config.web.public_timetable else ()),
-            *system_status.build_routes(follower, ClusterStatusCache(config)),
+            *system_status.build_routes(follower, ClusterStatusCache(config, directory)),
         ],
         navigation=[
             NavigationEntry(today.PATH, "today.title"),
