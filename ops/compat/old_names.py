@@ -78,7 +78,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.rooms.bookings.explain": {"Explained": "ExplainedRequest"},
     "ops.services.imports.bulk_submit": {"Other": "PreviewMismatch", "Sending": "BulkSubmission"},
     "ops.terminal.exit_codes": {"OutputLost": "StdoutWriteFailed", "Stopped": "CommandExit"},
-    "ops.text.requests": {"Step": "LifecycleStep"},
+    "ops.text.requests": {"Step": "ops.text.timeline:LifecycleStep"},
     "ops.text.translations": {"Texts": "Translations"},
     "ops.web.authentication": {"People": "UserSessions", "Person": "SignedInUser"},
     "ops.web.chat.authentication": {"ChatPeople": "ChatUserSessions"},

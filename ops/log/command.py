@@ -20,14 +20,21 @@ from ops.log import event_summaries
 from ops.log.event_table import print_events, print_events_as_they_arrive
 from ops.log.follow import LogTailer
 from ops.log.most_recent_log import LogSource, log_options, log_options_without_argument, select_log_source
-from ops.log.reader import LOG_DIRECTORY, committed_batches, is_standalone_log, last_seq_to_read, open_log_readonly
+from ops.log.reader import (
+    LOG_DIRECTORY,
+    committed_batches,
+    is_standalone_log,
+    last_seq_to_read,
+    open_log_readonly,
+    replay_committed_events,
+)
 from ops.log.subprocess_reader import iterate_in_child_process
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, format_csv, get_stdout_json_encoder, output_option, print_rows
 from ops.terminal.streams import sleep_while_stdout_open
-from ops.terminal.wrapping import echo
+from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.history.export import EventExporter, Row
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
@@ -186,7 +193,7 @@ def _read_latest_events(
     With `follow`, keep yielding new events as they are committed. None is yielded at every poll, so that the caller can
     check whether stdout is still open.
     """
-    exporter = EventExporter()
+    exporter = _build_exporter(source, convert)
     with open_log_readonly(source.data_dir) as log:
         commit_seq = last_seq_to_read(log, source.held)
         batches = committed_batches(log, commit_seq=commit_seq)
@@ -228,7 +235,7 @@ def _read_event_range(
     The log is read from the start, because room names come from earlier events. Raise CommandExit if `last_seq` is
     beyond the commit point.
     """
-    data_dir = source.data_dir
+    data_dir, exporter = source.data_dir, _build_exporter(source, convert)
     with open_log_readonly(data_dir) as log:
         commit_seq = last_seq_to_read(log, source.held)
         if last_seq is not None and last_seq > commit_seq:
@@ -237,10 +244,20 @@ def _read_event_range(
             )
         number = None if last_seq is None else last_seq - first_seq + 1
         events = islice(
-            _convert_events(EventExporter(), committed_batches(log, commit_seq=commit_seq), first_seq, convert), number
+            _convert_events(exporter, committed_batches(log, commit_seq=commit_seq), first_seq, convert), number
         )
         while chunk := tuple(islice(events, PORTION_EVENTS)):
             yield chunk
+
+
+def _build_exporter(source: LogSource, convert: _Convert[_Event]) -> EventExporter:
+    """Only a terminal's table describes bookings, so other output does not pay for loading their history."""
+    if convert is _export_batch_rows or terminal_width() is None:
+        return EventExporter()
+    from ops.log.step_exporter import StepExporter
+    from projections.rooms.history.store import RequestHistory
+
+    return StepExporter(replay_committed_events(source.data_dir, RequestHistory(), source.held))
 
 
 def _convert_events(

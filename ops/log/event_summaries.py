@@ -13,6 +13,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requirements import section_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
 
@@ -23,8 +24,7 @@ OMITTED_FIELDS = frozenset(
 )
 _YEAR_9999_US: Final = 253_370_764_800_000_000
 
-Transaction = tuple[int, str]
-"""A faculty id and a transaction id. Two faculties may use the same transaction id."""
+_DESCRIBED_BY_STEPS: Final = frozenset(("transaction_id", "term", "changes", "amendments", "dismissed", "since"))
 
 
 def export_events_with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, Any]]:
@@ -53,72 +53,27 @@ def event_row(event: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def brief_event_row(
-    event: Mapping[str, Any], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
-) -> dict[str, Any]:
-    """Return an event's row for a terminal, where a request is reduced to its id, course, times and rooms."""
-    cells = event_row(event) | {"time": format_timestamp(event["ts"])}
-    body, calendar = event["body"], event.get("calendar")
+def brief_event_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[str, Any]:
+    """Return the row of an event of `StepExporter` for a terminal, which says what it changed for a booking."""
+    cells, body = event_row(event) | {"time": format_timestamp(event["ts"])}, event["body"]
     if not isinstance(body, dict):
         return cells
+    if "step" not in event:
+        return cells | {"what": ", ".join(_describe_fields(body, event.get("calendar")))}
+    transaction_id, text = event["step"]
     if "asked" in body:
-        request = ", ".join([_describe_request(body), *_describe_person(body)])
-        return cells | {"what": f"{short_ids[body['transaction_id']]} {request}"}
-    subject = _describe_transactions(event_transactions(event), short_ids, courses)
-    details = ", ".join(_describe_fields(_without_transaction_ids(body), calendar))
-    return cells | {"what": ": ".join(filter(None, (subject, details)))}
-
-
-def event_transactions(event: Mapping[str, Any]) -> list[Transaction]:
-    """Return the transactions that an event concerns. A correction may concern several."""
-    body = event["body"]
-    if not isinstance(body, dict):
-        return []
-    parts = [body, *body.get("changes", ()), *body.get("amendments", ()), *body.get("dismissed", ())]
-    transactions = [(part["faculty_id"], part["transaction_id"]) for part in parts if "transaction_id" in part]
-    return list(dict.fromkeys(transactions))
-
-
-def courses_by_transaction(events: Iterable[Mapping[str, Any]]) -> dict[Transaction, str]:
-    """Return the course of each transaction that has a Reserved or Denied event among `events`."""
-    courses = {}
-    for event in events:
-        body = event["body"]
-        if isinstance(body, dict) and "asked" in body:
-            courses[body["faculty_id"], body["transaction_id"]] = _course_name(body)
-    return courses
-
-
-def _describe_transactions(
-    transactions: list[Transaction], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
-) -> str:
-    if not transactions:
-        return ""
-    first, *others = transactions
-    _, transaction_id = first
-    subject = f"{short_ids[transaction_id]} {courses.get(first, '')}".rstrip()
-    return f"{subject} and {len(others)} more" if others else subject
-
-
-def _without_transaction_ids(body: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a body without its transaction ids, which the row's subject replaces."""
-    fields = {name: value for name, value in body.items() if name != "transaction_id"}
-    if "changes" in body:  # a correction
-        del fields["term"]
-        fields["amendments"] = [amendment | {"transaction_id": None} for amendment in body.get("amendments", ())]
-        fields["dismissed"] = None
-        fields["dismissals"] = len(body.get("dismissed", ()))
-        fields["reason"] = fields.pop("reason")  # last, because a long row is truncated at its end
-    return fields
-
-
-def _course_name(body: Mapping[str, Any]) -> str:
-    return f"{body['program']} {body.get('group') or ''}".rstrip()
+        phrases = [_describe_request(body), *_describe_person(body)]
+    else:
+        fields = {name: value for name, value in body.items() if name not in _DESCRIBED_BY_STEPS}
+        if not (body.get("closed") or body.get("reopened")):
+            fields.pop("at", None)
+        phrases = [text, *_describe_fields(fields, event.get("calendar"))]
+    return cells | {"what": f"{short_ids[transaction_id]} {', '.join(phrases)}"}
 
 
 def _describe_request(body: Mapping[str, Any]) -> str:
     """Describe a Reserved or Denied event."""
-    parts = [_course_name(body)]
+    parts = [section_name(body["program"], body.get("group"))]
     parts += _describe_meeting_times(body)
     rooms = abbreviate_room_ids([room for name in ROOM_LISTS for room in body.get(name, ())])
     requested_counts = [

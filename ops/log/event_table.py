@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-from collections import OrderedDict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
 from ops.log.event_summaries import (
     COLUMNS,
-    Transaction,
     brief_event_row,
-    courses_by_transaction,
     event_row,
-    event_transactions,
 )
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
@@ -23,16 +19,13 @@ from ops.terminal.listing import COLUMN_WIDTH_MIN, print_compact_table, wrap_and
 from ops.terminal.output import TABLE, cell_text, print_rows
 from ops.terminal.time_zone import zone_name
 from ops.terminal.wrapping import terminal_width
-from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import TYPES
-from projections.rooms.history.export import EventExporter
 
 Event = Mapping[str, Any]
 
 FOLLOW_WIDTHS: Final = {"seq": 4, "time": 8, "type": max(map(len, TYPES))}
 """The initial widths of the columns of `--follow` before "what", because the rows are not known in advance."""
-FOLLOW_COURSES_MAX: Final = 10_000
-"""`--follow` remembers the courses of this many requests, to name them in later events."""
 
 
 def print_events(data_dir: Path, events: Sequence[Event]) -> None:
@@ -47,8 +40,7 @@ def print_events(data_dir: Path, events: Sequence[Event]) -> None:
         if shown_ids
         else {}
     )
-    courses = _look_up_courses(data_dir, events)
-    rows = [brief_event_row(event, ids, courses) for event in events]
+    rows = [brief_event_row(event, ids) for event in events]
     for cells in rows:
         cells[time_heading] = cells["time"]
     columns = [time_heading if name == "time" else name for name in COLUMNS]
@@ -63,7 +55,6 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
             print_events(data_dir, events)
         return
     columns: dict[str, int] = {}
-    courses: OrderedDict[Transaction, str] = OrderedDict()
     for events in chunks:
         needed_columns = _follow_mode_column_widths(columns or FOLLOW_WIDTHS, events, width)
         if needed_columns != columns:
@@ -71,14 +62,11 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
             print_header(align_row_lines([[name] for name in columns], widths), width)
         # Searching the whole log for every batch would be too slow. A prefix that is ambiguous is refused when used.
         ids = abbreviate_ids(_transaction_ids(events), ())
-        courses.update(courses_by_transaction(events))
         for event in events:
-            cells = brief_event_row(event, ids, courses)
+            cells = brief_event_row(event, ids)
             cells["time"] = cells["time"].partition(" ")[2]
             wrapped_cells = [wrap_and_truncate_cell(cell_text(cells[name]), columns[name])[0] for name in columns]
             write_lines(align_row_lines(wrapped_cells, widths))
-        while len(courses) > FOLLOW_COURSES_MAX:
-            courses.popitem(last=False)
 
 
 def _follow_mode_column_widths(current: Mapping[str, int], events: Sequence[Event], width: int) -> dict[str, int]:
@@ -92,38 +80,7 @@ def _follow_mode_column_widths(current: Mapping[str, int], events: Sequence[Even
 
 
 def _transaction_ids(events: Iterable[Event]) -> list[str]:
-    return [transaction_id for event in events for _, transaction_id in event_transactions(event)]
-
-
-def _look_up_courses(data_dir: Path, events: Sequence[Event]) -> dict[Transaction, str]:
-    """Return the course of each transaction in `events`. Earlier requests are looked up in the log."""
-    courses = courses_by_transaction(events)
-    missing_transactions = {
-        transaction for event in events for transaction in event_transactions(event)
-    } - courses.keys()
-    if not missing_transactions:
-        return courses
-    return (
-        call_in_child_process(
-            data_dir,
-            lambda: courses_by_transaction(_read_transaction_events(data_dir, missing_transactions, events[0]["seq"])),
-        )
-        | courses
-    )
-
-
-def _read_transaction_events(data_dir: Path, transactions: Iterable[Transaction], before_seq: int) -> Iterator[Event]:
-    """Yield the events of those batches before `before_seq` that contain any of the transactions."""
-    request_ids = {request_id_of(transaction_id) for _, transaction_id in transactions}
-    exporter = EventExporter()
-    with open_log_readonly(data_dir) as log:
-        for batch in log.batches():  # every event before a committed one is committed
-            if batch.first_seq >= before_seq:
-                return
-            if any(entry.request_id in request_ids for entry in batch.entries):
-                yield from exporter.export_batch(batch)
-            else:
-                exporter.skip(batch)
+    return [event["step"][0] for event in events if "step" in event]
 
 
 def _read_transaction_ids(data_dir: Path) -> Iterator[str]:

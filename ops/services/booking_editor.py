@@ -13,7 +13,7 @@ from ops.services.corrections import SectionKey, nearest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Release
 from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import DateScope, date_scope
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
@@ -51,7 +51,7 @@ class BookingEditor:
     `base` supplies the correction's id, term, actor and reason.
     """
 
-    def __init__(self, booking: Booking, base: CorrectPlacements) -> None:
+    def __init__(self, booking: BookingState, base: CorrectPlacements) -> None:
         self.booking, self.base = booking, base
         self.key: SectionKey = booking.faculty_id, booking.transaction_id
 
@@ -394,7 +394,11 @@ def release_needs_calendar(scope: CorrectionScope) -> bool:
 
 
 def build_release_command(
-    base: CorrectPlacements, key: SectionKey, booking: Booking | None, scope: CorrectionScope, rooms: Sequence[str] = ()
+    base: CorrectPlacements,
+    key: SectionKey,
+    booking: BookingState | None,
+    scope: CorrectionScope,
+    rooms: Sequence[str] = (),
 ) -> Release | CorrectPlacements:
     """Return the command that releases a booking, or only some of its `rooms`, within `scope`.
 

@@ -37,7 +37,6 @@ from projections.rooms.commands import ACCEPTED, UNAVAILABLE, Answer, CorrectPla
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
-from projections.rooms.history.store import RequestHistory
 
 OPERATOR: Final = Principal("operator", "local")
 """The default principal for commands run on this machine. `init` and `up` create its keys."""
@@ -116,19 +115,6 @@ def is_unanswered(answer: ServerAnswer) -> bool:
 
 def exit_status_of(refusal: Res) -> int:
     return UNREACHABLE if refusal.status in (UNAVAILABLE, UNKNOWN) and refusal.code != FAILED else REFUSED
-
-
-def known_program_id(history: RequestHistory, faculty_id: int, program: str) -> int | None:
-    """Return a program's id, or None if it has never sent a request. Only its faculty can assign an id."""
-    requesters = (requester for requester in history.askers.values if requester.faculty_id == faculty_id)
-    return next(
-        (
-            requester.program_id
-            for requester in requesters
-            if program in (requester.program, history.programs[requester[:2]])
-        ),
-        None,
-    )
 
 
 def build_hold_request(config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest) -> Reserve:

@@ -21,10 +21,10 @@ from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes, limited_closures
 from projections.rooms.queries.timetable import (
     Meeting,
-    further_names,
     is_listed_under,
     listed_names,
     meeting_dates,
+    requirements_of,
 )
 
 APPENDED_COLUMNS = ("also", "dates")
@@ -73,15 +73,14 @@ def timetable_row(
 ) -> dict[str, Any]:
     """Return a meeting of `weekly_timetable` as a table row.
 
-    The row has `also` if the section has further names, and `dates` if the term has dates and the meeting is not in its
-    room every week.
+    The row has `also` and `details` if the section has any, and `dates` if the term has dates and the meeting is not in
+    its room every week.
     """
-    dated_times = meeting_dates(history, meeting, seq)
-    dates = date_limits_in_words(dated_times, translate) if dated_times.calendar and meeting.weeks else ""
-    return {
-        **meeting_export_row(meeting),
-        **non_empty_fields(also="; ".join(further_names(history, meeting)), dates=dates),
-    }
+    dated_times = meeting_dates(history, meeting, seq) if meeting.weeks else None
+    dates = date_limits_in_words(dated_times, translate) if dated_times and dated_times.calendar else ""
+    requirements = requirements_of(history, meeting, seq)
+    also, details = "; ".join(requirements.also), dict(requirements.details)
+    return {**meeting_export_row(meeting), **non_empty_fields(also=also, dates=dates, details=details)}
 
 
 def dated_meeting_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:

@@ -81,7 +81,9 @@ def weeks_in_words(weeks: Weeks) -> str:
 
 def join_with_and(names: Sequence[str], translate: Translations) -> str:
     """Join names with commas, and a translated "and" before the last one."""
-    return names[0] if len(names) == 1 else translate("reason.both", some=", ".join(names[:-1]), others=names[-1])
+    if len(names) < 2:
+        return "".join(names)
+    return translate("reason.both", some=", ".join(names[:-1]), others=names[-1])
 
 
 def prevent_line_breaks(text: str) -> str:

@@ -1,23 +1,20 @@
-"""Describe a request, its lifecycle and the reason for its result, for terminals and pages."""
+"""Describe a request and the reason for its result, for terminals and pages."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Sequence
+from typing import Final
 
-from ops.text.actors import person_in_words, role_in_words
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_as_phrase, hours_with_full_day_names, join_with_and, weeks_in_words
-from ops.text.placements import amendments_in_words, move_in_words
+from ops.text.placements import move_in_words
 from ops.text.reasons import translated_reason
-from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RequestHistory
 from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
-from projections.rooms.queries.request_schedules import DatedMove, Revision, revisions_of
-from projections.rooms.queries.requests import EndEvent, RequestLifecycle
+from projections.rooms.queries.request_schedules import DatedMove
+from projections.rooms.queries.requests import EndEvent
 
 HAD_MAX: Final = 3
 """The maximum number of occupying requests named per room."""
@@ -139,96 +136,13 @@ def named_rooms(rooms: Sequence[str], translate: Translations) -> str:
     return join_with_and(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
 
 
-class LifecycleStep(NamedTuple):
-    """One event in a request's lifecycle: its sequence number, log time and description."""
-
-    seq: int
-    ts_us: int
-    sentence: str
-
-
-def describe_lifecycle_steps(
-    history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations, *, for_registrar: bool = False
-) -> Iterator[LifecycleStep]:
-    """Yield the steps of a request's lifecycle in order.
-
-    `for_registrar` speaks of bookings instead of the protocol: an accepted proposal is one step.
-    """
-    section = "request.steps" if for_registrar else "story"
-    revisions, calendar = (
-        revisions_of(history, lifecycle.number),
-        history.terms[lifecycle.term].calendar_at(history.seq),
-    )
-
-    def build_step(seq: int, sentence: str) -> LifecycleStep:
-        """Return a step whose sentence ends with the person who took it, if the log has one."""
-        if person := person_in_words(history, seq, translate):
-            sentence = translate("story.by", sentence=sentence.removesuffix("."), person=person)
-        return LifecycleStep(seq, history.ts_us(seq), sentence)
-
-    def describe_actor(seq: int, actor: str) -> str:
-        return person_in_words(history, seq, translate) or role_in_words(history, actor, translate)
-
-    requirements = revisions[0].before if revisions else lifecycle.fit
-    requested_text = request_in_words(
-        translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar
-    )
-    request_key = f"{section}.fewer" if lifecycle.partial else f"{section}.asked"
-    yield build_step(lifecycle.number, translate(request_key, rooms=requested_text))
-    if lifecycle.result == DENIED:
-        yield LifecycleStep(*lifecycle.decided, translate("story.denied"))
-        dismissed_seq = history.dismissed.get(history.row_count_until(lifecycle.number) - 1)
-        if dismissed_seq and (note := history.event_summary(dismissed_seq)):
-            sentence = translate("story.dismissed", who=describe_actor(dismissed_seq, note.actor))
-            yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
-        return
-    rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
-    answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
-    if for_registrar and lifecycle.answered is not None and answer == CONFIRMED:
-        booked_text = translate("request.steps.booked", count=len(rooms), rooms=abbreviate_room_ids(rooms))
-        yield LifecycleStep(*lifecycle.answered, booked_text)
-    else:
-        yield LifecycleStep(*lifecycle.decided, translate("story.proposed", count=len(rooms)))
-        if lifecycle.answered is not None:
-            yield build_step(lifecycle.answered.seq, translate(f"story.{answer}"))
-    changes = [
-        build_step(revision.seq, text) for revision in revisions for text in revision_in_words(revision, translate)
-    ]
-    for reinstatement in history.reinstatements.get(history.row_count_until(lifecycle.number) - 1, ()):
-        for key, seq, (actor, reason) in (
-            (f"{section}.released", reinstatement.released_seq, reinstatement.release),
-            ("story.reinstated", reinstatement.seq, (reinstatement.actor, reinstatement.reason)),
-        ):
-            sentence = translate(key, who=describe_actor(seq, actor), why=f": {translated_reason(reason, translate)}")
-            changes.append(LifecycleStep(seq, history.ts_us(seq), sentence))
-    yield from sorted(changes, key=lambda change: change.seq)
-    if lifecycle.ended is not None:
-        actor_name = describe_actor(lifecycle.ended.seq, lifecycle.ended.actor)
-        reason = release_reason_in_words(lifecycle.ended, translate)
-        reason_suffix = f": {reason}" if reason else "."
-        is_term_end = lifecycle.ended.seq == history.terms[lifecycle.term].closed_seq
-        end_key = "story.closed" if is_term_end else f"{section}.released"
-        yield LifecycleStep(*lifecycle.ended[:2], translate(end_key, who=actor_name, why=reason_suffix))
-
-
-def revision_in_words(revision: Revision, translate: Translations) -> Iterator[str]:
-    """Yield a sentence with the reason for each amendment and move of a correction."""
-    reason = translated_reason(revision.reason, translate)
-    for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
-        yield _append_reason(phrase[:1].upper() + phrase[1:], reason)
-    yield from (describe_move_with_reason(move, reason, translate) for move in revision.moves)
-
-
 def describe_move_with_reason(move: DatedMove, reason: str, translate: Translations) -> str:
     """Describe a move and its reason: `A-2 instead of A-1, October 12 to 21: painting`."""
     if move.to is None and move.when.covers_all_times:
         return translate("story.given_back", room=move.room, reason=reason)
     phrase = move_in_words(move, translate)
-    return _append_reason(phrase if move.room and move.to else phrase[:1].upper() + phrase[1:], reason)
-
-
-def _append_reason(text: str, reason: str) -> str:
-    return f"{text}: {reason}" if reason else text
+    phrase = phrase if move.room and move.to else phrase[:1].upper() + phrase[1:]
+    return f"{phrase}: {reason}" if reason else phrase
 
 
 def release_reason_in_words(ending: EndEvent, translate: Translations) -> str:

@@ -30,9 +30,10 @@ from ops.terminal.wrapping import echo
 from ops.text.dates import date_limits_in_words, meetings_in_words
 from ops.text.meeting_times import hours_as_phrase
 from ops.text.placements import closures_in_words, placements_in_words, schedule_in_words
-from ops.text.requests import LifecycleStep, describe_lifecycle_steps, result_reason_in_words, room_counts_in_words
+from ops.text.requests import result_reason_in_words, room_counts_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import BlockedRow, blocked_room_rows, remedy_in_words
+from ops.text.timeline import LifecycleStep, describe_lifecycle_steps
 from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
@@ -246,7 +247,7 @@ def _explain_request(
     reason = build_explanation(history, lifecycle.number)
     other_requests = [other for number in reason.others if (other := requests.lifecycle_of(number)) is not None]
     shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), get_translations(LANGUAGE)
-    lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle, translate))
+    lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle.number, translate))
     people = []
     for seq in dict.fromkeys(step.seq for step in lifecycle_steps):
         if (attribution := history.attribution(seq)) is not None and attribution.name:

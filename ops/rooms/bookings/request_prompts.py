@@ -14,7 +14,7 @@ from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.sockets import Context
 from ops.log.most_recent_log import query_longest_log
-from ops.services.server_requests import ask_primary, build_hold_request, known_program_id
+from ops.services.server_requests import ask_primary, build_hold_request
 from ops.services.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
@@ -70,7 +70,7 @@ def look_up_program_id(cluster: ClusterOptions, faculty_id: int, program: str) -
     Raise CommandExit if the program is unknown, because only its faculty can assign an id.
     """
     program_id = query_longest_log(
-        cluster, RequestHistory(), lambda history: known_program_id(history, faculty_id, program)
+        cluster, RequestHistory(), lambda history: history.find_program_id(faculty_id, program)
     )
     if program_id is None:
         problem = f"{printable_text(program)} of faculty {faculty_id} has never asked for rooms"

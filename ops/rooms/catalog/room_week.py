@@ -21,7 +21,6 @@ from ops.services.export_rows import COLUMNS, ICS
 from ops.services.placement_fields import (
     expand_detail_columns,
     non_empty_columns,
-    non_empty_fields,
     with_displayed_name,
 )
 from ops.services.timetable import (
@@ -49,7 +48,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import uses_in_other_terms
-from projections.rooms.queries.timetable import is_listed_under, requirements_of, weekly_timetable
+from projections.rooms.queries.timetable import is_listed_under, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
 
 
@@ -202,7 +201,6 @@ def _week_rows_and_notes(
         raise CommandExit(str(error), USAGE) from None
     rows = [
         timetable_row(history, meeting, translate)
-        | non_empty_fields(details=dict(requirements_of(history, meeting).details))
         for meeting in weekly_timetable(history, term, **filters._asdict(), today=today, with_past=today is None)
     ]
     notes = term_break_notes(history.terms[term].calendar_at(history.seq), translate)

@@ -23,13 +23,20 @@ from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import terminal_width
 from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
 from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.timeline import step_in_words
 from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.booking import Step
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
-from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
+from projections.rooms.queries.request_schedules import (
+    Schedule,
+    past_placements_of,
+    schedule_of,
+    schedule_of_booking,
+)
 
 _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "person", "ended_by_person")
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
@@ -45,12 +52,9 @@ TIME_FIELDS: Final = ("confirmed", "ended", "corrected", "changed", "opened", "c
 _OWNER: Final = ("term", "faculty", "program", "asked as", "group", "hours", "weeks", "transaction")
 COLUMNS: Final = (*_OWNER, "confirmed", "corrected", "moved from", "classrooms", "labs", "mobile")
 ENDING_COLUMNS: Final = ("state", "moved to", "ended", "by", "reason")
-CHANGE_COLUMNS: Final = ("change", *_OWNER, "before", "after", "changed", "by", "reason")
+CHANGE_COLUMNS: Final = ("change", *_OWNER, "what", "changed", "by", "reason")
 OPTIONAL_COLUMNS: Final = frozenset(field.replace("_", " ") for field in OPTIONAL_FIELDS)
-KEPT_COLUMNS: Final = (
-    "id", "change", "program", "group", "hours", "rooms", "mobile", "before", "after", "dates", "dates_before",
-    "dates_after", "amended",
-)  # fmt: skip
+KEPT_COLUMNS: Final = ("id", "change", "program", "group", "hours", "rooms", "mobile", "what", "dates")
 """Columns that stay in a terminal's table even if every row has the same value."""
 
 # The columns that a terminal shows only if they fit, most important first.
@@ -63,9 +67,7 @@ _ROOM_HISTORY_DETAILS: Final = (
     "dates", "past", "state", "moved to", "reason", "person", "ended_by_person", "by", "moved from", "id", "faculty",
     "corrected", "asked as", "also",
 )  # fmt: skip
-_CHANGE_DETAILS: Final = (
-    "changed", "dates_after", "reason", "changed_by_person", "faculty", "id", "by", "dates_before", "asked as", "also",
-)  # fmt: skip
+_CHANGE_DETAILS: Final = ("changed", "reason", "changed_by_person", "faculty", "id", "by", "asked as", "also")
 
 ALL_WEEK: Final = "all week"
 
@@ -122,12 +124,18 @@ def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Alloc
 
 def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], output: str) -> None:
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
-    extra_fields = [_dated_change_fields(history, change, output) for change in changes]
-    for fields, change in zip(extra_fields, changes, strict=True):
-        fields |= non_empty_fields(changed_by_person=history.person(change.changed_seq))
-        fields["display_name"] = change.allocation.display_name
+    rows, extra_fields = [], []
+    for change in changes:
+        booking = history.booking_by_number(change.allocation.request)
+        step = Step(booking.at(change.since_seq), booking.at(change.changed_seq))
+        fields = _descriptive_fields(change.allocation, output)
+        if output == TABLE:
+            rows.append(_change_row(change, step))
+        elif booking.revision_seqs or _has_dates(change.allocation):
+            fields |= _dated_change_fields(change, step)
+        extra_fields.append(fields | non_empty_fields(changed_by_person=step.person) | {"display_name": booking.name})
     if output == TABLE:
-        _print_table(history, map(_change_row, changes), extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
+        _print_table(history, rows, extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
         records = (
             _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
@@ -225,25 +233,14 @@ def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
     )
 
 
-def _dated_change_fields(history: RequestHistory, change: AllocationChange, output: str) -> dict[str, Any]:
-    """Return an allocation's further names, its dates before and after a change, and its amended values."""
-    allocation, translate = change.allocation, get_translations("en")
-    if not (allocation.corrected or _has_dates(allocation)):
-        return _descriptive_fields(allocation, output)
-    request = allocation.request
-    old_schedule, new_schedule = (schedule_of(history, request, seq) for seq in (change.since_seq, change.changed_seq))
-    revisions = [
-        revision for revision in revisions_of(history, request) if change.since_seq < revision.seq <= change.changed_seq
-    ]
-    amendments: Iterable[str] = ()
-    if revisions and change.change != ADDED:
-        amendments = amendments_in_words(
-            revisions[0].before, revisions[-1].after, new_schedule.when.calendar, translate
-        )
-    return _descriptive_fields(allocation, output) | non_empty_fields(
-        dates_before=change.before and schedule_in_words(old_schedule, translate),
-        dates_after=change.after and schedule_in_words(new_schedule, translate),
-        amended="; ".join(amendments),
+def _dated_change_fields(change: AllocationChange, step: Step) -> dict[str, Any]:
+    """Return an allocation's dates before and after a change, and its amended values."""
+    translate = get_translations("en")
+    amendments = amendments_in_words(step.before.requirements, step.after.requirements, step.after.calendar, translate)
+    return non_empty_fields(
+        dates_before=change.before and schedule_in_words(schedule_of_booking(step.before), translate),
+        dates_after=change.after and schedule_in_words(schedule_of_booking(step.after), translate),
+        amended=change.change != ADDED and "; ".join(amendments),
     )
 
 
@@ -295,11 +292,10 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
     }
 
 
-def _change_row(change: AllocationChange) -> dict[str, Any]:
+def _change_row(change: AllocationChange, step: Step) -> dict[str, Any]:
     return _owner_cells(change.allocation) | {
         "change": change.change,
-        "before": abbreviate_room_ids(change.before),
-        "after": abbreviate_room_ids(change.after),
+        "what": "; ".join(step_in_words(step, get_translations("en"))),
         "changed": format_timestamp(change.changed),
         "by": change.changed_by,
         "reason": change.change_reason,

@@ -11,6 +11,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
+from projections.rooms.queries.timetable import listed_names
 
 ROOM: Final = "room"
 BUILDING: Final = "building"
@@ -137,10 +138,8 @@ def _bookings_with_meetings(
     return [booking for booking in bookings if booking.state == CONFIRMED or booking.past_placements]
 
 
-def _program_names(booking: Booking) -> tuple[str, ...]:
-    """Return a request's program, and its further names with and without their last word."""
-    names = booking.requirements.further_names
-    return booking.program, *names, *(name.rpartition(" ")[0] or name for name in names)
+def _program_names(booking: Booking) -> set[str]:
+    return {booking.program, *listed_names(booking.requirements.further_names)}
 
 
 def _build_calendar_section(booking: Booking) -> CalendarSection:

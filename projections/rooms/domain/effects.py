@@ -49,9 +49,6 @@ class BookingState(NamedTuple):
         }
 
 
-Booking = BookingState
-
-
 class Meetings(NamedTuple):
     """Some meetings of a booking in one room. `room` is None if they have no room at all."""
 

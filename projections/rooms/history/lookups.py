@@ -132,6 +132,13 @@ class HistoryLookups(RoomOccupants):
             if known[key]:
                 yield self.booking(end)
 
+    def find_program_id(self, faculty_id: int, program: str) -> int | None:
+        """Return the id of a program that has sent a request, under any name that it used."""
+        for owner, program_id, sent_program in self.askers.values:
+            if owner == faculty_id and program in (sent_program, self.programs[owner, program_id]):
+                return program_id
+        return None
+
     def distinct_requirements(self, term: str, states: Collection[str] = RESULTS) -> Iterator[Requirements]:
         """Yield the requirements of a term's bookings in these states, without reading each of many equal ones."""
         indexes = set(compress(self.wish, self.result.translate(_state_table(states))))

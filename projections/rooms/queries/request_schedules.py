@@ -80,10 +80,10 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
     With `today`, a request that still has meetings is described from that day on (see `queries.upcoming`).
     """
-    return _build_schedule(history.booking_by_number(request, seq), today)
+    return schedule_of_booking(history.booking_by_number(request, seq), today)
 
 
-def _build_schedule(booking: Booking, today: date | None = None) -> Schedule:
+def schedule_of_booking(booking: Booking, today: date | None = None) -> Schedule:
     requirements, hours, placements = booking.requirements, booking.hours, booking.placements
     ids, dated_times = booking.term.catalog.ids, booking.dated_times(Times.of(hours))
     room_placements = [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in placements]
@@ -177,7 +177,7 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
 
 def _build_revision(step: Step) -> Revision:
     ids = step.after.term.catalog.ids
-    previous_schedule, result = map(_build_schedule, step)
+    previous_schedule, result = map(schedule_of_booking, step)
     old_times, new_times = (
         {room: dated_times.stored for room, dated_times in schedule.placements}
         for schedule in (previous_schedule, result)

@@ -24,6 +24,7 @@ class RoomVersion(NamedTuple):
     """The rooms that an allocation has after a step. The last two fields are set only if it was ever corrected."""
 
     step: Step
+    catalog: Catalog
     rooms: RoomSelection = NO_ROOMS
     placements: Placements = ()
     fit: Requirements = ANY
@@ -35,10 +36,6 @@ class RoomVersion(NamedTuple):
     @property
     def positions(self) -> tuple[int, ...]:
         return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
-
-    @property
-    def catalog(self) -> Catalog:
-        return self.step.after.term.catalog_at(self.seq)
 
     def names(self) -> tuple[str, ...]:
         return self.catalog.names(self.positions)
@@ -58,6 +55,8 @@ class RoomVersion(NamedTuple):
 
     def differs_from(self, other: RoomVersion, room: int | None) -> bool:
         """Return whether the rooms, their names, the times or the requirements differ, optionally only in `room`."""
+        if room is None and len(self.positions) != len(other.positions):
+            return True
 
         def values_by_room(version: RoomVersion) -> Mapping[int, object]:
             ids, times = version.catalog.ids, version.times()
@@ -87,18 +86,21 @@ def room_versions(booking: Booking, *, is_complete: bool = False) -> list[RoomVe
     `is_complete` adds its proposal and its end, which have no rooms, and the room lists that renamed its rooms.
     """
     versions: list[RoomVersion] = []
+    term, is_revised = booking.term, bool(booking.revision_seqs)
     for step in booking.timeline(with_term_changes=is_complete):
-        after = step.after
-        if step.kind in ("TermRelisted", "TermDated"):
-            if (relisted := versions[-1]._replace(step=step)).names() != versions[-1].names():
+        after, kind, catalog = step.after, step.kind, term.catalog_at(step.seq)
+        if kind == "TermRelisted":
+            if (relisted := versions[-1]._replace(step=step, catalog=catalog)).names() != versions[-1].names():
                 versions.append(relisted)
+        elif kind == "TermDated":
+            continue
         elif after.state != CONFIRMED:
             if is_complete or step.seq not in (booking.number, booking.ended_seq):
-                versions.append(RoomVersion(step))
-        elif booking.revision_seqs:
-            versions.append(RoomVersion(step, after.rooms, after.placements, after.requirements))
+                versions.append(RoomVersion(step, catalog))
+        elif is_revised:
+            versions.append(RoomVersion(step, catalog, after.rooms, after.placements, after.requirements))
         else:
-            versions.append(RoomVersion(step, after.rooms))
+            versions.append(RoomVersion(step, catalog, after.proposed_rooms))
     return versions
 
 

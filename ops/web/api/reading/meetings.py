@@ -34,7 +34,7 @@ from ops.web.api.reading.common_parameters import (
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.views.feed_cache import MEDIA_TYPE, preload_calendar_library
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, weekly_timetable
+from projections.rooms.queries.timetable import Meeting, meeting_dates, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
 
 _CACHED_MAX: Final = 8
@@ -144,7 +144,7 @@ def _first_day_to_show(requested_day: date | None, term: TermState, *, is_closed
 def _meeting_row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:
     cells = timetable_row(history, meeting, get_translations("en"), seq)
     fields: dict[str, Any] = {name: cells.get(name) for name in MeetingRow.__struct_fields__}
-    return MeetingRow(**fields | {"details": dict(requirements_of(history, meeting, seq).details) or None})
+    return MeetingRow(**fields)
 
 
 async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:

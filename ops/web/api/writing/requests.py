@@ -15,7 +15,7 @@ from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.new_requests import apply_date_range, booked_times
-from ops.services.server_requests import build_hold_request, known_program_id
+from ops.services.server_requests import build_hold_request
 from ops.services.submit import ignored_requirements_warning
 from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import utc_datetime
@@ -209,7 +209,7 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
 
 async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
     api = call.api
-    if (program_id := known_program_id(api.history, faculty_id, request.program)) is None:
+    if (program_id := api.history.find_program_id(faculty_id, request.program)) is None:
         detail = f"{request.program} has never asked for rooms; send its first request without hold"
         raise ApiError(409, detail, field="hold")
     reserve = build_hold_request(api.config, faculty_id, program_id, request)

@@ -174,7 +174,7 @@ def test_a17_since_shows_the_difference_between_two_points(cluster):
         ("released", []),
     ]
     table = aulario("replay", "--dir", cluster, "--since", GRANTED_SEQ, "--at", MOVED_SEQ).stdout
-    assert re.search(rf"moved .* Algebra +{C1} +{C9} +2025-08-04 09:30:20 +operator:ana +repair", table)
+    assert re.search(rf"moved .* Algebra +{C9} instead of {C1} +2025-08-04 09:30:20 +operator:ana +repair", table)
 
 
 def test_a17_room_history_lists_every_holder_with_start_and_end(copy):

@@ -151,7 +151,7 @@ def test_room_week_command_shows_dates_closures_and_meetings_without_a_room(run)
 def test_explain_and_the_log_give_dates_and_earlier_values(run, campus):
     algebra, botany = (run("explain", name).stdout for name in ("Algebra", "Botany"))
     assert "A-2 instead of A-1, October 12 and October 19: painting" in algebra
-    assert "No room instead of A-1, October 14 and October 21: painting" in algebra
+    assert "No longer has A-1, October 14 and October 21: painting" in algebra
     assert "45 seats" not in botany and "Enrollment changed from 30 to 45" in botany
     assert "A-2 is closed: November 3, 9:00–9:30" in run("explain", "A-2").stdout
     assert UNPLACED in run("program", "list", "--term", TERM).stdout

@@ -14,11 +14,12 @@ from ops.lab.scratch_directory import find_free_base_port
 from ops.log.event_summaries import export_events_with_calendars
 from ops.log.event_table import print_events_as_they_arrive
 from ops.log.reader import committed_batches
+from ops.log.step_exporter import StepExporter
 from projections.rooms.commands import Amendment, CorrectPlacements, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import aulario, aulario_in_terminal
@@ -104,7 +105,7 @@ def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
 
 def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
     with closing(LmdbLog.open(cluster / "server-a")) as log:
-        exporter = EventExporter()
+        exporter = StepExporter(RequestHistory())
         chunks = [list(export_events_with_calendars(exporter, batch)) for batch in committed_batches(log)]
     with terminal(100) as lines:
         print_events_as_they_arrive(cluster / "server-a", chunks)
@@ -148,8 +149,8 @@ def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events
     lines = aulario_in_terminal("log", "tail", tmp_path / "server-a", "-n", 3)
     confirmed, corrected, released = (line for line in lines if line[:1].isdigit())
     assert re.search("Confirmed +362546fd Algebra$", confirmed)
-    assert re.search("Corrected +362546fd Algebra: amended seats 21", corrected)
-    assert re.search("Released +362546fd Algebra: reason canceled$", released)
+    assert re.search("Corrected +362546fd Algebra: enrollment changed from 20", corrected)
+    assert re.search("Released +362546fd Algebra: no longer has B01-C01,", released)
 
 
 def test_a_long_usage_error_is_wrapped(cluster):

@@ -142,5 +142,8 @@ def test_dated_events_are_exported_and_summarized_with_only_the_fields_that_have
     assert dismissal["body"]["dismissed"] == [{"transaction_id": "too large", "faculty_id": 1}]
     assert event_row(release)["what"] == "tx released reason not in the list since 2029-01-24 by import"
     assert "details title=Genética" in event_row(series)["what"]
-    assert "from 2029-01-10 until 2029-02-26" in brief_event_row(series, {"series": "series"}, {})["what"]
+    assert (
+        "from 2029-01-10 until 2029-02-26"
+        in brief_event_row(series | {"step": ("series", "")}, {"series": "series"})["what"]
+    )
     assert "dismissed tx too large" in event_row(dismissal)["what"]

@@ -15,10 +15,10 @@ from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
 from ops.text.actors import actor_in_words
 from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
-from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
-from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
+from ops.text.placements import closure_updates_in_words
 from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.permissions import principal_for_faculty, principal_for_undo
@@ -32,15 +32,12 @@ from ops.web.server import render_template, run_download_in_worker, translations
 from ops.web.sessions import current_user
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
 from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.history.booking import Step
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
 from projections.rooms.queries.request_schedules import (
-    Revision,
     closure_updates,
     revisions_at,
-    revisions_of,
-    schedule_of,
 )
 
 PATH: Final = "/registro"
@@ -128,26 +125,17 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         """Serve a download that lists the old and new room of each request that a correction moved."""
         translate = translations_for(request)
         seq = _parse_event_number(request.query_params.get("evento", ""), follower.history.seq, translate)
-        rows = [
-            (
-                lifecycle.program,
-                lifecycle.group,
-                hours_in_words(revision.after.times, translate),
-                lifecycle.faculty,
-                room,
-                destination or "",
-                dates_in_words(dated_times, translate),
-            )
-            for revision in revisions_at(follower.history, seq)
-            for room, destination, dated_times in revision.moves
-            if (lifecycle := follower.requests.lifecycle_of(revision.request)) is not None
-        ]
-        headings = [
-            translate(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))
-        ]
-        return table_download_response(
-            f"{translate('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows]
-        )
+        rows = []
+        for revision in revisions_at(follower.history, seq):
+            booking = follower.history.booking_by_number(revision.request)
+            section = booking.program, revision.after.group, hours_in_words(revision.after.times, translate)
+            for room, destination, dated_times in revision.moves:
+                dates = dates_in_words(dated_times, translate)
+                rows.append((*section, booking.faculty, room, destination or "", dates, booking.name))
+        keys = [*MOVES_HEADS, *(["placements.dates"] if any(row[-2] for row in rows) else ())]
+        headings = [*map(translate, keys)]
+        cells = [row[: len(keys)] for row in rows]
+        return table_download_response(f"{translate('log.moves')} {seq}", request.url.path, headings, cells)
 
     async def start_verification(_request: Request) -> Response:
         verifier.verify_if_stale(now=True)
@@ -197,9 +185,8 @@ def _event_list_row(
     updates = [update for update in updates if update.room == filters.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
     numbers = list(filters.subject.revised_requests(event.seq))
-    for number in numbers[:REQUESTS_NAMED]:
-        revisions = [revision for revision in revisions_of(history, number) if revision.seq == event.seq]
-        changes += _revisions_in_words(revisions, follower, translate)
+    steps = [history.booking_by_number(number).step_at(event.seq) for number in numbers[:REQUESTS_NAMED]]
+    changes += _steps_in_words(steps, translate)
     return EventListRow(described, changes, len(numbers[REQUESTS_NAMED:]))
 
 
@@ -223,23 +210,23 @@ async def _room_map_at_event(
     room_map = map_builder.get_room_map(term, seq)
     changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
-    revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
-    moves = [move for revision in revisions for move in revision.moves]
+    history = follower.history
+    steps, updates = history.steps_at(seq), list(closure_updates(history, term, seq))
+    moves = [move for revision in revisions_at(history, seq) for move in revision.moves]
     changed_rooms.update(update.room for update in updates)
     changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
     sentences += closure_updates_in_words(updates, translate)
-    sentences += _revisions_in_words(revisions, follower, translate)
     sentences += _breaks_in_words(event, translate)
-    sentences += _dismissals_in_words(follower, seq, translate)
 
-    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
-    if release_start_day(event, follower.history, translate):
-        for effect in effects_of_event(follower.history, seq):
-            changed_rooms.update(room for room, _ in effect.removed if room)
-            sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, translate)]
-    elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
+    booking = history.booking_of_event(seq)
+    if booking is None:
+        sentences += _steps_in_words(steps, translate)
+    elif release_start_day(event, history, translate):
+        changed_rooms.update(room for room, _ in steps[0].effect().removed if room)
+        sentences = list(_steps_in_words(steps, translate))
+    elif booking.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
-        rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
+        rooms = [booking.term.catalog.ids[placement.room] for placement in booking.placements]
         changed_rooms.update(rooms)
         sentences = [translate("log.by_hour", rooms=abbreviate_room_ids(rooms))]
     return RoomsAtEvent(
@@ -268,13 +255,6 @@ def _room_state_changes(
     return changed_rooms, [translate(key, count=count) for key, count in counts.items()]
 
 
-def _dismissals_in_words(follower: LogFollower, seq: int, translate: Translations) -> Iterator[str]:
-    history = follower.history
-    for row, dismissed_seq in history.dismissed.items():
-        if dismissed_seq == seq and (lifecycle := follower.requests.lifecycle_of(history.decided[row])):
-            yield translate("log.dismissed", program=lifecycle.display_label)
-
-
 def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
     for first, last, name in event.body.get("pauses", ()):
         yield translate(
@@ -282,25 +262,16 @@ def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
         )
 
 
-def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, translate: Translations) -> Iterator[str]:
-    for revision in revisions:
-        lifecycle = follower.requests.lifecycle_of(revision.request)
-        assert lifecycle is not None, "every revision belongs to a request"
-        name = " / ".join(lifecycle.names)
-        for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
-            yield f"{name}: {phrase}"
-        for move in revision.moves:
-            if move.to is None and move.when.covers_all_times:
-                yield translate("log.given_back", program=name, room=move.room)
-            else:
-                yield f"{name}: {move_in_words(move, translate)}"
+def _steps_in_words(steps: Iterable[Step], translate: Translations) -> Iterator[str]:
+    for step in steps:
+        # The name before the step, so that a rename shows both names.
+        yield from (f"{step.before.full_name}: {phrase}" for phrase in step_in_words(step, translate))
 
 
 def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:
     """Return the term that an event belongs to, falling back to the last term opened before it."""
-    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
-    if lifecycle is not None:
-        return lifecycle.term
+    if booking := follower.history.booking_of_event(event.seq):
+        return booking.term.name
     if event.body.get("term") is not None:
         return str(event.body["term"])
     opened = [term.name for term in follower.campus.terms() if term.opened_seq <= event.seq]

@@ -32,7 +32,7 @@ from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.commands import NOT_FREE
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import display_name, section_name
@@ -111,17 +111,17 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
     ]
 
 
-def _detail_fields(booking: Booking) -> dict[str, str]:
+def _detail_fields(booking: BookingState) -> dict[str, str]:
     """Return the name of each detail that the form offers, by field."""
     others = (name for name, _ in booking.requirements.details if name not in _USUAL_DETAILS.values())
     return _USUAL_DETAILS | {f"detalle-{short_digest(name)}": name for name in others}
 
 
-def _is_single_date(booking: Booking) -> bool:
+def _is_single_date(booking: BookingState) -> bool:
     return bool(booking.requirements.weeks) and len(booking.dated_times(booking.meetings).occurrences()) == 1
 
 
-def _form_values(booking: Booking, translate: Translations) -> dict[str, str]:
+def _form_values(booking: BookingState, translate: Translations) -> dict[str, str]:
     requirements, details = booking.requirements, dict(booking.requirements.details)
     times = hours_in_words(requirements.hours, translate)
     if _is_single_date(booking):
@@ -149,7 +149,9 @@ def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[st
     return edited
 
 
-def _parse_amendment_values(booking: Booking, edited: Mapping[str, str], translate: Translations) -> dict[str, Any]:
+def _parse_amendment_values(
+    booking: BookingState, edited: Mapping[str, str], translate: Translations
+) -> dict[str, Any]:
     """Parse the edited fields to arguments of `BookingEditor.build_amendment`. Raises InvalidField."""
     values: dict[str, Any] = {}
     detail_fields = _detail_fields(booking)

@@ -21,7 +21,7 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.services.imports.term_for_import import inherit_denied_row_origin
 from ops.services.new_requests import apply_date_range
-from ops.services.server_requests import build_hold_request, known_program_id
+from ops.services.server_requests import build_hold_request
 from ops.services.submit import were_hours_ignored
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
@@ -185,7 +185,7 @@ def build_routes(
             return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
         program_request = request_from_form(values, time_input, term)
-        program_id = known_program_id(follower.history, faculty_id, program_request.program)
+        program_id = follower.history.find_program_id(faculty_id, program_request.program)
         if person is None or not person.may_act_as(principals.faculty(faculty_id)):
             raise HTTPException(403)
         if program_id is None:

@@ -16,12 +16,12 @@ from nodes.rooms import principals
 from ops.terminal.time_zone import today
 from ops.text.actors import actor_in_words
 from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
-from ops.text.effects import effect_sentences
 from ops.text.meeting_times import hours_in_words, prevent_line_breaks
 from ops.text.reasons import translated_reason
-from ops.text.requests import describe_lifecycle_steps, named_rooms, release_reason_in_words, result_reason_in_words
+from ops.text.requests import named_rooms, release_reason_in_words, result_reason_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import blocked_room_rows
+from ops.text.timeline import describe_lifecycle_steps, step_sentences
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request
 from ops.web.actions.permissions import may_dismiss, principal_for_undo
@@ -43,12 +43,10 @@ from ops.web.rooms.views.selected_meeting import (
 )
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
-from projections.rooms.domain.effects import effect_between
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
-from projections.rooms.queries.effects import booking_of
 from projections.rooms.queries.explanations import build_explanation
-from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
+from projections.rooms.queries.request_schedules import Schedule, past_placements_of, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
 
@@ -249,16 +247,15 @@ def booking_history_entries(
     """Return what happened to a request, newest first."""
     number, entries = lifecycle.number, {}
     for seq, group in groupby(
-        describe_lifecycle_steps(history, lifecycle, translate, for_registrar=True), key=lambda step: step.seq
+        describe_lifecycle_steps(history, number, translate, for_registrar=True), key=lambda step: step.seq
     ):
         entries[seq] = HistoryEntry(seq, history.ts_us(seq), [step.sentence for step in group])
     if lifecycle.requirements.origin:
         entries[number] = entries[number]._replace(notes=[translate("request.imported")])
-    # A correction is described by its effect, in the same words as in its preview.
-    for revision in revisions_of(history, number):
-        seq, note = revision.seq, history.event_summary(revision.seq)
-        assert note is not None, "a correction is stored as a note"
-        effect = effect_between(booking_of(history, number, seq - 1), booking_of(history, number, seq))
-        notes = actor_in_words(history, seq, note.actor, translate), translated_reason(revision.reason, translate)
-        entries[seq] = HistoryEntry(seq, revision.ts_us, effect_sentences(effect, translate), notes)
+    for step in history.booking_by_number(number).timeline():
+        if step.kind == "Corrected":
+            actor = actor_in_words(history, step.seq, step.actor, translate)
+            sentences = [f"{text}." for text in step_sentences(step, translate)]
+            notes = actor, translated_reason(step.reason or "", translate)
+            entries[step.seq] = HistoryEntry(step.seq, step.ts_us, sentences, notes)
     return sorted(entries.values(), reverse=True)

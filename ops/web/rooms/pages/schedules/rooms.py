@@ -185,7 +185,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     def download_room_table(request: Request) -> Response:
         room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
         headings, rows = _build_room_table(
-            follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request)
+            follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request), is_export=True
         )
         return table_download_response(room_map.term, request.url.path, headings, rows)
 
@@ -229,6 +229,8 @@ def _build_room_table(
     bookings: Mapping[str, Sequence[BookedTimes]],
     translate: Translations,
     search: RoomFilter,
+    *,
+    is_export: bool = False,
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:
     """Return the header and rows of the table of matching rooms, with one row per room and occupant.
 
@@ -241,7 +243,7 @@ def _build_room_table(
         if labeled.is_found
     }
     rows = [
-        _room_cells(cell, translate) | (_booking_cells(follower, booking, translate) if booking else {})
+        _room_cells(cell, translate) | (_booking_cells(follower, booking, translate, is_export) if booking else {})
         for cell in room_map.cells
         for booking in [candidate for candidate in bookings.get(cell.room.id, ()) if candidate.overlaps(room_map.hours)]
         or (None,)
@@ -267,17 +269,20 @@ def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
     }
 
 
-def _booking_cells(follower: LogFollower, booking: BookedTimes, translate: Translations) -> dict[str, object]:
-    lifecycle, dated_times = follower.requests.lifecycle_of(booking.request), booking.when
-    assert lifecycle is not None, "every booking belongs to a request"
-    hours, dates = _describe_hours_and_dates(dated_times, translate)
+def _booking_cells(
+    follower: LogFollower, times: BookedTimes, translate: Translations, is_export: bool
+) -> dict[str, object]:
+    booking = follower.history.booking_by_number(times.request)
+    hours, dates = _describe_hours_and_dates(times.when, translate)
+    new_name = "" if is_export else booking.requirements.name
     return {
-        "request.program": lifecycle.program,
-        "request.faculty": lifecycle.faculty,
-        "week.group": lifecycle.group,
+        "request.program": new_name or booking.program,
+        "request.faculty": booking.faculty,
+        "week.group": "" if new_name else booking.requirements.group,
         "rooms.hours": hours,
-        "placements.also": "; ".join(lifecycle.fit.also if lifecycle.fit else ()),
+        "placements.also": "; ".join(booking.requirements.also),
         "placements.dates": dates,
+        "placements.display_name": booking.name,
     }
 
 
