@@ -117,6 +117,8 @@ def _describe_fields(body: Mapping[str, Any], calendar: TermCalendar | None) -> 
             words.append(f"weeks {join_names(value)} ({_describe_periods([body], calendar)})")
         elif name == "at":
             words.append(f"only {_describe_periods(value, calendar)}")
+        elif name == "skipped":
+            words.append(f"except {_describe_periods(value, calendar)}")
         else:
             words.append(_describe_field(name, value))
     return words
@@ -142,6 +144,8 @@ def _describe_field(name: str, value: Any) -> str:
             return f"asked as {value}"
         case "transaction_id", _:
             return f"tx {value}"
+        case "is_undo", _:
+            return "as an undo"
         case "skips_breaks" | "by_import", _:
             return name.replace("_", " ")
         case _, dict():
