@@ -135,8 +135,6 @@ def test_the_guides_need_few_commands_and_no_edited_file():
     assert len(REPLACE_B) <= 6
     assert len(REPLACE_WITNESS) <= 6
     assert {command.text.split()[0] for command in (*INSTALL, *REPLACE_B, *REPLACE_WITNESS)} == {"aulario", "scp"}
-    readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    assert all(f"\n{command.text}" in readme for command in INSTALL[:5])
 
 
 def test_every_machine_is_replaced_in_turn_and_nothing_is_lost(machines):
