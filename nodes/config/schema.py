@@ -412,7 +412,8 @@ WEB: Mapping[str, ConfigKey] = {
     "people": ConfigKey(
         _check_people,
         "table of name = list of principals",
-        "the principals that each signed-in user may act as; all other users have read-only access",
+        "the principals that each signed-in user may act as; other users can only read, or only ask for rooms if "
+        '`"*" = ["requester"]`',
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"

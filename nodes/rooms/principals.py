@@ -13,14 +13,19 @@ from es.name_validation import ID_MAX, is_filename_safe
 from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
-__all__ = ["KINDS", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server", "web"]
+__all__ = [
+    "KINDS", "REQUESTER", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server", "web",
+]  # fmt: skip
 
 EVERY_PROGRAM: Final = "*"
+
+REQUESTER: Final = Principal("requester")
+"""The role of a person who may only ask for rooms. It has no key, so it is not among KINDS."""
 
 
 def principal(text: str) -> Principal:
     """Parse a principal of this application. Raises ValueError."""
-    return principals.principal(text, KINDS)
+    return REQUESTER if text == REQUESTER.kind else principals.principal(text, KINDS)
 
 
 def faculty(faculty_id: int) -> Principal:

@@ -26,7 +26,7 @@ from nodes.keys.public_keys import (
     public_key_file_name,
 )
 from nodes.keys.secret_keys import stored_secrets
-from nodes.rooms.principals import principal
+from nodes.rooms.principals import KINDS
 from ops.cluster.grants.commands import log_key_revocations
 from ops.config.application_lookup import principal_kinds
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -54,7 +54,7 @@ def parse_principal(text: str) -> Principal:
     with suppress(ValueError):
         return principals.principal(text, OF_CHAT)
     try:
-        return principal(text)
+        return principals.principal(text, KINDS)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
 

@@ -11,7 +11,8 @@ A console session begins with a code from `aulario web link`, and is only a sign
 ends when a key that it is tied to is revoked. Unless its code was restricted, it may act as every local principal.
 
 People authenticated by the university's proxy have no session. They may act as the principals listed for them in the
-configuration, provided that those are allowed.
+configuration, provided that those are allowed. A person who is left without any is a reader, or a requester if the
+entry `*` says so.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
+from operator import not_
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -36,10 +38,10 @@ from nodes.chat.principals import KINDS as MESSENGER_KINDS
 from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError
 from nodes.keys.key_file import parse_fields, read, store
-from nodes.keys.principals import principal
+from nodes.keys.principals import PrincipalKind, principal
 from nodes.keys.public_keys import KeysError, file_name, is_principal_revoked, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
-from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
+from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, faculty, program
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import LINK, ROLES, Grant, hash_secret, now_us
 from ops.cluster.grants.store import SESSION_PREFIX, SIGNED_OUT, GrantStore
@@ -54,8 +56,14 @@ from ops.terminal.options import pasteable_command, pasteable_option
 from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
 
 _KEY: Final = "session_key"
-_NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}
+_NAMED_KINDS: Final = {
+    **KINDS,
+    REQUESTER.kind: PrincipalKind(not_, REQUESTER.kind),
+    **{kind: MESSENGER_KINDS[kind] for kind in PERSONS},
+}
 """Principal kinds allowed in `[web.people]`: those of the rooms application and the chat roles."""
+
+_UNLISTED_USERS: Final = "*"
 
 SESSION_S: Final = 12 * 3600
 _LINK_LETTERS: Final = 28
@@ -98,6 +106,11 @@ class SignedInUser(NamedTuple):
         """The operator that this person may act as, or None."""
         return next((identity for identity in self.speaks_as if identity.kind == "operator"), None)
 
+    @property
+    def is_requester(self) -> bool:
+        """Whether this person may only ask for rooms. A requester has no other role."""
+        return REQUESTER in self.speaks_as
+
     def actor_for_faculty(self, faculty_id: int) -> Principal | None:
         """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""
         return self.operator or (faculty(faculty_id) if self.may_act_as(faculty(faculty_id)) else None)
@@ -134,13 +147,18 @@ class UserSessions:
         """The shell command that prints a sign-in link."""
         return sign_in_link_command(self._directory)
 
-    def create_named_link(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
-        """Create a named link and return its code. Raises KeysError if an identity is not allowed here, or OSError."""
+    def create_named_link(self, creator: SignedInUser | None, name: str, identities: Sequence[Principal]) -> str:
+        """Create a named link and return its code. A command has no `creator`.
+
+        Raises KeysError if an identity is not allowed here, or OSError.
+        """
         keys = self.key_fingerprints_for(identities, creator)
         code = random_code(_LINK_LETTERS)
-        self.grants.create(
-            Grant(LINK, hash_sign_in_code(code), name, now_us(), keys, creator=creator.audit_name), creator.attribution
-        )
+        link = Grant(LINK, hash_sign_in_code(code), name, now_us(), keys)
+        if creator is None:
+            self.grants.create(link)
+            return code
+        self.grants.create(link._replace(creator=creator.audit_name), creator.attribution)
         self.record_in_audit_trail(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
         return code
 
@@ -234,6 +252,8 @@ class UserSessions:
             keys = {owner: self._allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
             roles += [owner for owner, key in keys.items() if key and owner not in roles]
             roles = [owner for owner in roles if not self.grants.is_key_revoked(owner, keys[owner])]
+        if not roles and REQUESTER in (*listed, *self._principals_by_proxy_user.get(_UNLISTED_USERS, ())):
+            roles = [REQUESTER]
         chat_roles = [identity for identity in listed if identity.kind in PERSONS]
         return SignedInUser(None, "", (*roles, *chat_roles), name)
 
@@ -270,6 +290,7 @@ class UserSessions:
     ) -> dict[Principal, str]:
         """Return the fingerprints of the keys that a new link or token is tied to. Raises KeysError."""
         held = dict(creator.grant.keys) if creator and creator.grant else {}
+        held[REQUESTER] = ""  # this role depends on no key
         if creator is not None and self.grants.log.is_active:
             # A proxy's user may act as an operator whose secret key is on another machine.
             remote = set(creator.speaks_as) - set(self.local_principals()) - held.keys()

@@ -8,12 +8,13 @@ from pathlib import Path
 
 import click
 
+from es.name_validation import clean_text
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret, load_secret
+from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.commands import open_grant_log, open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.model import FEED
-from ops.cluster.keys import parse_principal
 from ops.cluster.listen_address import IpAddress, format_host_and_port, is_exposed, listen_option, open_listeners
 from ops.cluster.sign_in_codes import create_sign_in_code, sign_in_link_command
 from ops.config.directory import config_in_force
@@ -23,7 +24,7 @@ from ops.terminal.options import NAME, ClusterOptions, directory_option, load_co
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
 from ops.terminal.time_zone import local_datetime, warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
-from ops.web.api.token_command import token
+from ops.web.api.token_command import parse_role, token
 
 NICENESS = 10
 """Nice value of the web server, which gives the cluster's processes priority over it."""
@@ -32,6 +33,19 @@ NICENESS = 10
 def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
     """Create and return a single-use sign-in link (see `create_sign_in_code`). Raises OSError."""
     return f"{web_base_url(config)}/entrar#{create_sign_in_code(directory, restricted_to)}"
+
+
+def create_requester_link(directory: Path, config: ClusterConfig, account: str) -> str:
+    """Create and return a named sign-in link for a requester. Raises CommandExit or OSError."""
+    from ops.text.translations import get_translations
+    from ops.web.actions.account_names import is_account_name
+    from ops.web.authentication import UserSessions
+
+    account = clean_text(account)
+    if not is_account_name(account):
+        raise CommandExit(get_translations("en")("access.bad_account"), USAGE)
+    code = UserSessions(config, directory, open_grant_log(config)).create_named_link(None, account, [REQUESTER])
+    return f"{web_base_url(config)}/entrar#{code}"
 
 
 def is_stdout_systemd_journal() -> bool:
@@ -94,25 +108,33 @@ def web(
 @click.option(
     "--as",
     "principals",
-    type=parse_principal,
+    type=parse_role,
     multiple=True,
     metavar="PRINCIPAL",
     help="Act only as this principal; repeatable (default: all keys on this machine).",
 )
-def link(directory: Path, principals: tuple[Principal, ...]) -> None:
+@click.option("--name", metavar="ACCOUNT", help="With --as requester, the person's account name or address.")
+def link(directory: Path, principals: tuple[Principal, ...], name: str | None) -> None:
     """Print a single-use sign-in link that is valid for ten minutes.
 
     A faculty's coordinator needs two principals: its programs to book rooms, and the faculty to change and cancel
-    bookings. Operators can also create longer-lasting links on the page /sistema/accesos.
+    bookings. Operators can also create longer-lasting links on the page /sistema/accesos. A requester's link is always
+    such a link, and is valid for a week.
 
     \b
     Examples:
       aulario web link --dir cluster
       aulario web link --as auditor:local --dir cluster
       aulario web link --as faculty:1 --as 'program:1/*' --dir cluster
+      aulario web link --as requester --name ana@example.edu --dir cluster
     """
     directory = directory.absolute()
     config = config_in_force(directory)
+    if REQUESTER in principals or name is not None:
+        if set(principals) != {REQUESTER} or name is None:
+            raise click.UsageError("--as requester and --name need each other, and allow no other --as")
+        click.echo(create_requester_link(directory, config, name))
+        return
     from ops.web.authentication import UserSessions
 
     # Only the log shows whether a principal without a key on this machine may act.
@@ -122,8 +144,8 @@ def link(directory: Path, principals: tuple[Principal, ...]) -> None:
         if owner not in sessions.local_principals():
             load_secret(config.keys, owner)  # raises, and names the missing file
     names = list(dict.fromkeys(map(str, principals)))
-    for name in names or [""]:
-        sessions.key_for_new_session(name)  # raises if the key is not allowed
+    for owner_text in names or [""]:
+        sessions.key_for_new_session(owner_text)  # raises if the key is not allowed
     click.echo(create_sign_in_link(directory, config, "\n".join(names)))
 
 

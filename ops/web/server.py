@@ -38,8 +38,9 @@ from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
+from ops.web.requester_routes import RequesterRoutes
 from ops.web.security_middleware import add_security_middleware, is_api_call
-from ops.web.sessions import LOAD_ANEW, current_user
+from ops.web.sessions import LOAD_ANEW, current_user, is_requester
 from ops.web.shared_refreshes import SharedRefreshMiddleware
 
 HERE: Final = Path(__file__).parent
@@ -71,6 +72,8 @@ class WebApp:
     own_people   path prefix under which this application does its own authentication
     public       path under which its pages need no sign-in
     api          serves everything under /api, without sessions
+
+    Requesters get `requester_routes` and `requester_navigation` instead of `routes` and `navigation`.
     """
 
     name: str
@@ -84,6 +87,8 @@ class WebApp:
     own_people: str | None = None
     api: ASGIApp | None = None
     public: str | None = None
+    requester_routes: Sequence[BaseRoute] = ()
+    requester_navigation: Sequence[NavigationEntry] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,8 +123,11 @@ def build_asgi_app(
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_people for part in parts if part.own_people]
     exempt_prefixes += [f"{part.public}/" for part in parts if part.public]
+    requester_routes: list[BaseRoute] = [Route("/", _redirect_home), Route(sessions.LASTS, sessions.check_session)]
+    requester_routes += [route for part in parts for route in part.requester_routes]
     app = Starlette(
         routes=[
+            RequesterRoutes(requester_routes, exempt_prefixes),
             Route("/", _redirect_home),
             Route(sessions.STATUS, _serve_status),
             WebSocketRoute("/vivo", _stream_live_updates),
@@ -167,7 +175,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
     site: SiteContext = request.app.state.site
     texts = translations_for(request)
     path, person = request.url.path, current_user(request)
-    entries = [entry for part in site.parts for entry in part.navigation if person and entry.is_for(person)]
+    entries = _navigation_entries(request)
     enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
     current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
     common_values = {
@@ -189,6 +197,13 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "search": next((part.search for part in site.parts if part.search), None),
     }
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
+
+
+def _navigation_entries(request: Request) -> list[NavigationEntry]:
+    parts, person = get_site_context(request).parts, current_user(request)
+    if is_requester(request):
+        return [entry for part in parts for entry in part.requester_navigation]
+    return [entry for part in parts for entry in part.navigation if person and entry.is_for(person)]
 
 
 def run_download_in_worker(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:
@@ -261,8 +276,7 @@ async def _serve_status(request: Request) -> Response:
 
 
 async def _redirect_home(request: Request) -> Response:
-    site: SiteContext = request.app.state.site
-    return RedirectResponse(site.parts[0].navigation[0].path, 303)
+    return RedirectResponse(_navigation_entries(request)[0].path, 303)
 
 
 async def _stream_live_updates(websocket: WebSocket) -> None:

@@ -65,7 +65,7 @@ class LoginRequiredMiddleware:
         connection.state.people = self._user_sessions
         connection.state.person = person = self._authenticate(connection)
         path = scope["path"]  # what the router matches; `connection.url` also depends on the Host header
-        if _is_public_path(path) or f"{path}/".startswith(self._exempt_prefixes):
+        if not needs_session(path, self._exempt_prefixes):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
             await (
@@ -125,6 +125,11 @@ def current_user(connection: HTTPConnection) -> SignedInUser | None:
     return person
 
 
+def is_requester(connection: HTTPConnection) -> bool:
+    person = current_user(connection)
+    return person is not None and person.is_requester
+
+
 async def reject_websocket(websocket: WebSocket, code: int) -> None:
     """Accept a WebSocket and close it with `code`. Browsers do not see the code unless it is accepted first."""
     await websocket.accept()
@@ -147,9 +152,6 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
 
     async def show_form(request: Request) -> Response:
         return render_form(request, 200, request.query_params.get("to", "/"))
-
-    async def check_session(_request: Request) -> Response:
-        return Response(status_code=204)
 
     async def sign_in(request: Request) -> Response:
         form = await read_form(request)
@@ -194,6 +196,10 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
     ]
 
 
+async def check_session(_request: Request) -> Response:
+    return Response(status_code=204)
+
+
 async def set_language_cookie(request: Request) -> Response:
     form = await read_form(request)
     response = RedirectResponse(_safe_redirect_target(str(form.get("to", "/"))), 303)
@@ -201,8 +207,9 @@ async def set_language_cookie(request: Request) -> Response:
     return response
 
 
-def _is_public_path(path: str) -> bool:
-    return path in (SIGN_IN, SIGN_OUT, LANGUAGE, STATUS) or path.startswith("/static/")
+def needs_session(path: str, exempt_prefixes: tuple[str, ...]) -> bool:
+    is_public = path in (SIGN_IN, SIGN_OUT, LANGUAGE, STATUS) or path.startswith("/static/")
+    return not is_public and not f"{path}/".startswith(exempt_prefixes)
 
 
 def cookie_name(connection: HTTPConnection) -> str:

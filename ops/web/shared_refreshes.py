@@ -67,6 +67,8 @@ class SharedRefreshMiddleware:
         request = HTTPConnection(scope)
         if (person := current_user(request)) is None or scope["path"].startswith(self._exempt_prefixes):
             return None
+        if person.is_requester:  # their pages depend on their name
+            return None
         return _RenderingKey(
             self._live_update_hub.version,
             scope["scheme"],

@@ -12,8 +12,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlencode
 from uuid import uuid4
 
-from nodes.keys.principals import principal
-from nodes.rooms.principals import KINDS
+from nodes.rooms.principals import principal
 from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import web_base_url, web_port
 from tests.api.tokens import Tokens
@@ -45,7 +44,7 @@ class Api:
         self.reader = self.token("auditor:local")
 
     def token(self, *principals: str, name: str | None = None) -> str:
-        return self.tokens.create(name or f"test-{uuid4().hex[:8]}", [principal(text, KINDS) for text in principals])
+        return self.tokens.create(name or f"test-{uuid4().hex[:8]}", [principal(text) for text in principals])
 
     def connect(self) -> HTTPConnection:
         return HTTPConnection("127.0.0.1", self.port, timeout=WITHIN_S + 30)

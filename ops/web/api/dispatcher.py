@@ -63,6 +63,8 @@ class Dispatcher:
         arguments: dict[str, Any] = {}
         if not endpoint.is_public:
             arguments["call"] = await self._authenticate(request)
+            if arguments["call"].person.is_requester and not endpoint.allows_requesters:
+                raise forbidden_error("a requester's token may only make, list and cancel its own requests")
         parse = (
             self._cached_parse_parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
         )

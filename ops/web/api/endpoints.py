@@ -31,7 +31,7 @@ class Endpoint:
     Response, or a union of both. The handler's name and docstring become the operation's id and description.
 
     `errors` lists the statuses that the handler raises, other than those that any operation can have. `media_types`
-    lists what it can return other than JSON.
+    lists what it can return other than JSON. A requester's token is refused unless `allows_requesters` is set.
     """
 
     def __init__(
@@ -43,9 +43,11 @@ class Endpoint:
         errors: Collection[int] = (),
         media_types: Sequence[str] = (),
         is_public: bool = False,
+        allows_requesters: bool = False,
     ) -> None:
         self.method, self.path, self.handler = method, path, handler
         self.errors, self.media_types, self.is_public = errors, media_types, is_public
+        self.allows_requesters = allows_requesters
         hints = get_type_hints(handler)
         self.parameters: type[Input] | None = hints.get("parameters")
         self.body: type[Input] | None = hints.get("body")

@@ -95,7 +95,7 @@ def _response_schemas(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Sche
     responses: Schema = {"200": {"description": "Success.", "content": content}}
     if endpoint.method == "GET":
         responses["304"] = {"description": "The response still has the ETag given in If-None-Match."}
-    statuses = {413, 422, *endpoint.errors, *(() if endpoint.is_public else (401, 500, 503))}
+    statuses = {413, 422, *endpoint.errors, *(() if endpoint.is_public else (401, 403, 500, 503))}
     problem = {problems.MEDIA_TYPE: {"schema": schemas[problems.Problem]}}
     for status in sorted(statuses):
         responses[str(status)] = {"description": _ERRORS[status], "content": problem}

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from nodes.keys.principals import Principal
+from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.commands import open_grant_log, warn_if_not_replicated
 from ops.cluster.grants.model import TOKEN
 from ops.cluster.keys import parse_principal
@@ -18,6 +19,11 @@ from ops.terminal.time_zone import local_datetime
 
 if TYPE_CHECKING:
     from ops.web.authentication import UserSessions
+
+
+def parse_role(text: str) -> Principal:
+    """Parse the value of `--as`: the owner of a key, or `requester`."""
+    return REQUESTER if text == str(REQUESTER) else parse_principal(text)
 
 
 @click.group()
@@ -36,7 +42,7 @@ def token() -> None:
 @click.option(
     "--as",
     "principals",
-    type=parse_principal,
+    type=parse_role,
     multiple=True,
     metavar="PRINCIPAL",
     help="Act for this principal. May be repeated (default: auditor:local).",
@@ -45,7 +51,7 @@ def token() -> None:
 def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
     """Create a token and print it. It works at once and is shown only this time.
 
-    Without --as, the token can only read.
+    Without --as, the token can only read. With --as requester, NAME is the requester's account name or address.
 
     \b
     Examples:

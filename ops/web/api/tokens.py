@@ -8,7 +8,9 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from nodes.keys.principals import Principal
+from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.model import TOKEN, Grant, hash_secret, now_us
+from ops.web.actions.account_names import is_account_name
 from ops.web.authentication import SignedInUser, UserSessions
 
 READ_ONLY: Final = Principal("auditor", "local")
@@ -38,7 +40,12 @@ def create_token(
     people: UserSessions, name: str, principals: Sequence[Principal], creator: SignedInUser | None = None
 ) -> NewToken:
     """Create a token. Raises TokenRefused, KeysError if a principal is not allowed here, and like `GrantStore`."""
-    if not _NAME.fullmatch(name):
+    if REQUESTER in principals:
+        if set(principals) != {REQUESTER}:
+            raise TokenRefused("tokens.requester_alone")
+        if not is_account_name(name):
+            raise TokenRefused("access.bad_account")
+    elif not _NAME.fullmatch(name):
         raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
     keys = people.key_fingerprints_for(principals, creator)
     secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)

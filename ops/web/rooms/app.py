@@ -22,6 +22,7 @@ from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
 from ops.web.rooms.pages.administration import access, log, system_status, term_dates, terms
+from ops.web.rooms.pages.approvals import requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
     dismissal,
@@ -102,6 +103,12 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry("/periodos", "terms.title", is_for=is_operator_or_auditor),
             NavigationEntry("/registro", "log.title"),
             NavigationEntry("/sistema", "system.title", is_for=is_operator_or_auditor),
+        ],
+        requester_routes=[
+            *requester_schedule.build_routes(follower.history, map_builder),
+        ],
+        requester_navigation=[
+            NavigationEntry("/aulas", "rooms.title"),
         ],
         running=lifespan,
         freshness=lambda: _follower_freshness(follower),

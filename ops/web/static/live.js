@@ -72,7 +72,7 @@ function concerns(wanted, { about, range }) {
 }
 
 function tell() {
-  if (!state && !isOver) return;
+  if (!line || (!state && !isOver)) return;
   const now = isOver || performance.now() - heardMs > SILENT_MS ? "silent" : state.is;
   line.className = `state ${now}`;
   const text = isOver ? words.over : words[now].replace("{clock}", state.clock).replace("{read}", state.read);
@@ -142,7 +142,7 @@ export function replaceContent(region, next) {
   if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
 }
 
-connect();
+if (line) connect(); // a requester's pages have no live updates
 setInterval(tell, 500);
 setInterval(() => document.hidden || !isPolled() || fetchAnew(), REST_MS);
 document.addEventListener("visibilitychange", () => document.hidden || !isOutdated || fetchAnew());

@@ -8,5 +8,6 @@ To add a page:
    between viewers, so they must not show the person's name.
 2. Add its texts to `ops/data/web.en.toml` and `ops/data/web.es.toml`.
 3. Add the routes to `ops/web/rooms/app.py`, with a `NavigationEntry` if the page belongs in the menu.
+   Requesters get only the pages in `requester_routes`.
 4. Test it in `tests/web`, add it to `SCREENS` in `tests/web/test_screens.py`, and describe it in docs/use/web.md.
 """

@@ -24,6 +24,7 @@ from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, Grant
 from ops.text.translations import Translations
+from ops.web.actions.account_names import find_similar_account, is_account_name
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
@@ -39,7 +40,7 @@ PATH: Final = "/sistema/accesos"
 TOKENS_PATH: Final = "/sistema/programas"
 LINKS_MAX: Final = 1_000
 NAME_CHARS_MAX: Final = 80
-OPERATOR, READER, COORDINATOR = "operador", "lector", "coordinador"
+OPERATOR, READER, COORDINATOR, REQUESTER = "operador", "lector", "coordinador", "solicitante"
 """The values of the form's field `rol`."""
 
 
@@ -56,6 +57,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         if not link.keys:
             return translate("access.key_revoked")
         owner = link.principals[0]
+        if owner == principals.REQUESTER:
+            return translate(f"access.roles.{REQUESTER}")
         if owner.kind != "faculty":
             return translate(f"access.roles.{OPERATOR if owner.kind == 'operator' else READER}")
         return translate("access.coordinator_of", faculty=config.faculty_names().get(int(owner.name), owner.name))
@@ -89,6 +92,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             "errors": {},
             "link": None,
             "name": "",
+            "questioned": "",
             "role": COORDINATOR,
             "faculty": "",
             "secret": None,
@@ -123,13 +127,17 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
         name = clean_text(str(form.get("nombre", "")))
         role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
-        if role not in (OPERATOR, READER, COORDINATOR):
+        if role not in (OPERATOR, READER, COORDINATOR, REQUESTER):
             raise HTTPException(400)
-        errors = {}
+        errors, questioned = {}, ""
         if find_name_error(name) or len(name) > NAME_CHARS_MAX:
             errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
         elif len(people.grants.list_valid_grants(LINK)) >= LINKS_MAX:
             errors["nombre"] = translate("access.too_many", limit=LINKS_MAX)
+        elif role == REQUESTER and not is_account_name(name):
+            errors["nombre"] = translate("access.bad_account")
+        elif role == REQUESTER and form.get("confirmado") != name and (similar := similar_account(people, name)):
+            errors["nombre"], questioned = translate("access.similar_account", name=name, similar=similar), name
         if role == COORDINATOR and faculty not in map(str, config.faculty_names()):
             errors["facultad"] = translate("access.no_faculty")
         elif role != COORDINATOR and faculty:  # the operator may believe that the link is limited to this faculty
@@ -142,7 +150,13 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             else:  # a redirect would put the code in a URL that servers log
                 url = f"{request.url.scheme}://{request.headers['host']}{SIGN_IN}#{code}"
                 return render_access_page(request, link=_NewLink(name, url, code))
-        return render_access_page(request, 400, name=name[:NAME_CHARS_MAX], role=role, faculty=faculty, errors=errors)
+        typed = {"name": name[:NAME_CHARS_MAX], "role": role, "faculty": faculty, "questioned": questioned}
+        return render_access_page(request, 400, "rooms/access.html", errors=errors, **typed)
+
+    def similar_account(people: UserSessions, name: str) -> str | None:
+        grants = people.grants.list_valid_grants()
+        accounts = [grant.name for grant in grants if principals.REQUESTER in grant.keys]
+        return find_similar_account(name, accounts)
 
     def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:
@@ -212,7 +226,10 @@ def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant
 def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
     if person.grant and not operator_principal(person):
         return {}  # a token would outlast the link
-    return {str(principal): principal for principal in person.speaks_as if principal.kind in ROLES}
+    roles = [principal for principal in person.speaks_as if principal.kind in ROLES]
+    if operator_principal(person):
+        roles.append(principals.REQUESTER)
+    return {str(role): role for role in roles}
 
 
 def _require_user(request: Request) -> SignedInUser:
@@ -231,6 +248,8 @@ def _principals_for_role(role: str, faculty: str, creator: SignedInUser, people:
     if role == COORDINATOR:
         # Programs request rooms, and the faculty changes and cancels them.
         return principals.faculty(int(faculty)), principals.program(int(faculty))
+    if role == REQUESTER:
+        return (principals.REQUESTER,)
     if role == READER:
         auditors = (identity for identity in people.local_principals() if identity.kind == "auditor")
         return (next(auditors, Principal("auditor", "local")),)

@@ -1,0 +1,1 @@
+"""The pages on which requesters ask for rooms, and coordinators answer."""

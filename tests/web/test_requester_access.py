@@ -1,0 +1,162 @@
+"""Who is a requester, and which routes answer one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+import pytest
+from starlette.routing import Mount, WebSocketRoute
+from websockets.exceptions import ConnectionClosed, InvalidStatus
+from websockets.sync.client import connect
+
+from ops.config.directory import config_in_force
+from ops.terminal.exit_codes import USAGE
+from ops.web import process, server
+from ops.web.api.app import ENDPOINTS
+from ops.web.authentication import UserSessions
+from ops.web.live.log_follower import LogFollower
+from tests.api.client import Api
+from tests.api.page_routes import urls_of
+from tests.web.client import Client
+from tests.web.requesters import ProxyClient, linked_requester, proxied_site
+
+ALLOWED = {
+    "GET /",
+    "GET /sesion",
+    "GET /aulas",
+    "GET /aulas/semana",
+}
+
+WITHOUT_SESSION = {
+    "GET /api/openapi.json",
+    "GET /calendario/{code}.ics",
+    "GET /chat/{name}/",
+    "POST /chat/{name}/",
+    "POST /chat/{name}/salir",
+    "WEBSOCKET /chat/{name}/vivo",
+    "GET /entrar",
+    "POST /entrar",
+    "POST /idioma",
+    "POST /salir",
+    "GET /status",
+    "GET /horario",
+    "GET /horario/",
+    "GET /horario/semana",
+    "GET /horario/{rest:path}",
+    "POST /horario/idioma",
+}
+"""The routes that are public or have their own secrets. They treat a requester like a stranger."""
+
+PARAMETERS = defaultdict(lambda: ["1"])
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with proxied_site(tmp_path_factory.mktemp("c"), with_chat=True) as running:
+        yield running
+
+
+def all_routes(site, monkeypatch):
+    """Return the method and path of every route, from the table that the web server builds."""
+    directory, applications = site.cluster.directory, []
+    config = config_in_force(directory)
+    monkeypatch.setattr(server, "add_security_middleware", lambda *_: None)
+    starlette = server.Starlette
+    monkeypatch.setattr(server, "Starlette", lambda **options: applications.append(options) or starlette(**options))
+    parts = process._build_apps(directory, config, LogFollower(config))
+    server.build_asgi_app(parts, UserSessions(config, directory))
+    routes = {f"{endpoint.method} /api{endpoint.path}" for endpoint in ENDPOINTS}
+    for route in [*applications[0]["routes"][1:], *(route for part in parts for route in part.requester_routes)]:
+        if isinstance(route, WebSocketRoute):
+            routes.add(f"WEBSOCKET {route.path}")
+        elif isinstance(route, Mount):
+            assert route.path.startswith("/static")
+        else:
+            routes |= {f"{method} {route.path}" for method in route.methods - {"HEAD"}}
+    return routes
+
+
+def websocket_status(client, path):
+    """Return 101 if a WebSocket sends a frame, or else the code with which it was refused or closed."""
+    headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in client.cookies.items())}
+    origin = client._site_url
+    try:
+        with connect(origin.replace("http", "ws") + path, origin=origin, additional_headers=headers, proxy=None) as ws:
+            ws.recv()
+    except InvalidStatus as refusal:
+        return refusal.response.status_code
+    except ConnectionClosed as closed:
+        return closed.rcvd.code
+    return 101
+
+
+def test_only_the_known_routes_answer_a_requester(site, monkeypatch):
+    routes, api = all_routes(site, monkeypatch), Api(site.cluster)
+    token, stranger = api.token("requester", name="eva@example.edu"), Client(site.url)
+    assert routes >= ALLOWED | WITHOUT_SESSION
+    assert "WEBSOCKET /vivo" in routes
+
+    def status_of(client, route):
+        method, path = route.split()
+        url = next(urls_of(path, PARAMETERS))
+        if method == "WEBSOCKET":
+            return websocket_status(client, url)
+        if path.startswith("/api/"):
+            return api.send(method, url, token=None if client is stranger else token).status
+        return client.request(method, url).status
+
+    requester = linked_requester(site, "eva@example.edu")
+    answering = {route for route in routes - WITHOUT_SESSION if status_of(requester, route) not in (403, 405)}
+    assert answering == ALLOWED
+    for route in sorted(WITHOUT_SESSION - {"POST /salir"}):
+        assert status_of(requester, route) == status_of(stranger, route), route
+
+
+@pytest.mark.parametrize("user", ["anyone@example.edu", "retired@example.edu", "keyless@example.edu"])
+def test_a_proxy_user_without_a_usable_role_is_a_requester(site, user):
+    page = ProxyClient(site, user)
+    assert page.url.endswith("/aulas")
+    assert page.get("/registro").status == 403
+
+
+def test_a_listed_proxy_user_keeps_their_role(site):
+    assert ProxyClient(site, "luis@example.edu").get("/registro").status == 200
+
+
+def test_a_requesters_link_needs_an_account_name_and_a_similar_one_is_questioned(site):
+    page = site.browse("/sistema/accesos", language="en")
+
+    def create_link(name):
+        page.fill("#nombre", name)
+        page.check("[value=solicitante]")
+        page.click("Create a link")
+        return page.text("#nombre-error") if page.count("#nombre-error") else ""
+
+    assert "must be an account name or address" in create_link("Inés Peña")
+    assert create_link("ines.peña@example.edu") == ""
+    assert create_link("Ines.Peña@example.edu") == ""  # the same person
+    for similar in ("ines.pena@example.edu", "ines.peña", "inse.peña@example.edu"):
+        assert "The requester ines.peña@example.edu already exists" in create_link(similar)
+    assert create_link("inse.peña@example.edu") == ""  # asked twice
+    assert create_link("pablo.mora@example.edu") == ""
+    assert "Requester" in page.text("#links")
+
+
+def test_only_an_operator_creates_a_requesters_token(site):
+    fields = {"nombre": "olga@example.edu", "como": "requester"}
+    assert ProxyClient(site, "luis@example.edu").post("/sistema/programas", fields).status == 403
+    assert "aulario_" in ProxyClient(site, "registrar@example.edu").post("/sistema/programas", fields).text
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("web", "token", "new", "raul", "--as", "requester", "--as", "auditor:local"),
+        ("web", "token", "new", "Raul Gil", "--as", "requester"),
+        ("web", "link", "--as", "requester"),
+        ("web", "link", "--as", "requester", "--name", "Raul Gil"),
+        ("keys", "new", "requester"),
+    ],
+)
+def test_a_requester_has_an_account_name_and_no_other_role_or_key(site, arguments):
+    site.run(*arguments, code=USAGE)
