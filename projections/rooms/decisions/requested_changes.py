@@ -278,8 +278,9 @@ class RequestedChanges:
         scope = default_scope.for_request(old, calendar)
         new = apply_amendment(old, amendment, scope, calendar)
         # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
-        # and a last day may leave only meetings in breaks, which then take place.
-        if old.hours and (amendment.hours or amendment.last):
+        # a last day may leave only meetings in breaks, which then take place, and removing its start names no past day.
+        removes_start = amendment.weeks == 0 or amendment.first == ""
+        if old.hours and (amendment.hours or amendment.last or removes_start):
             new_scope = default_scope.for_request(new, calendar)
             if scope.times - new_scope.times:
                 return apply_amendment(

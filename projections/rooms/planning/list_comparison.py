@@ -14,6 +14,7 @@ from projections.rooms.domain.date_scope import is_term_over
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.requested_dates import has_past_meeting
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -69,7 +70,7 @@ class Conflict(StrEnum):
     ROOM_UNAVAILABLE = "room_unavailable"
     """The row names a new room that is taken or does not suit it."""
     TERM_OVER = "term_over"
-    """The row would change meetings of a term that has ended."""
+    """The row would change meetings of a term that has ended, or book its ended meetings again."""
 
     @property
     def can_be_overruled(self) -> bool:
@@ -160,7 +161,7 @@ class ListComparison:
             released = released_bookings(state, term, outcomes, requests, context.history)
             sections = ReleasedSections(released, term, context.history, RowIds(rows, released))
             for row in rows:
-                compared[row.index] = self._limit_returning_row(row, compared[row.index], sections)
+                compared[row.index] = self._without_repeated_past(row, compared[row.index], sections)
         self.rows = [
             compared.get(index) or self._compare_untimed_row(request) for index, request in enumerate(requests)
         ]
@@ -469,16 +470,23 @@ class ListComparison:
             return self._report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
         return comparison
 
-    def _limit_returning_row(
+    def _without_repeated_past(
         self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
     ) -> RowComparison:
-        """Book a row whose section was released from today on, or not at all if its meetings are over."""
-        is_new_request = comparison.booking is None and comparison.conflict is None and not comparison.former
-        if not is_new_request or not (bookings := sections.bookings_of(row)):
+        """Book a section that had a booking before from today on, or not at all if its meetings are over."""
+        if comparison.booking is not None or comparison.conflict is not None:
             return comparison
-        assert self._term.calendar is not None
-        first_day = sections.first_free_day(bookings, parse_date(self._options.since))
-        if not is_over(row.origin.times, self._term.calendar, first_day):
+        calendar, today = self._term.calendar, parse_date(self._options.since)
+        assert calendar is not None
+        if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
+            has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)
+            if has_met and self._options.replaces is not False and is_over(row.origin.times, calendar, today):
+                return self._report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+            return comparison
+        if not (bookings := sections.bookings_of(row)):
+            return comparison
+        first_day = sections.first_free_day(bookings, today)
+        if not is_over(row.origin.times, calendar, first_day):
             return comparison._replace(first_day=first_day)
         if self._is_term_over:
             return self._report_conflict(row, Conflict.TERM_OVER, ())

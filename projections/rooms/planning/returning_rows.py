@@ -11,7 +11,7 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.planning.row_identity import Listed, RowIds
+from projections.rooms.planning.row_identity import Listed, RowIds, has_become_exam_or_course
 from projections.rooms.planning.term_bookings import ImportHistory, TermBooking
 from projections.rooms.state.term import Term
 
@@ -51,7 +51,11 @@ class ReleasedSections:
         new, old = row.origin, booking.origin
         if old.list_name not in ("", new.list_name):
             return False
-        return is_short_event(new.times) == is_short_event(old.times) or new.times.hours == old.times.hours
+        if is_short_event(new.times) == is_short_event(old.times) or new.times.hours == old.times.hours:
+            return True
+        return has_become_exam_or_course(
+            row, booking, has_same_id=not self._row_ids.are_different_sections(row, booking)
+        )
 
     def _past_times(self, booking: TermBooking) -> Times:
         faculty_id, transaction_id = booking.request.key

@@ -436,6 +436,19 @@ def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_agai
     assert str(registrar.sections()[-1].meeting_times.occurrences()[0].day) == "2026-10-12"
 
 
+def test_row_that_has_not_begun_and_loses_its_weeks_gets_no_past(registrar):
+    registrar.send("Art,A,80,Mo 8-10,9-16", WEEKS)
+    registrar.send("Art,A,80,Mo 8-10,", WEEKS, since="2026-09-20")
+    assert str(registrar.sections()[0].meeting_times.occurrences()[0].day) == "2026-09-21"
+
+
+def test_row_whose_meetings_are_over_is_not_replaced(registrar):
+    header = "Course,Section,Students,Hours,Weeks,Classrooms\n"
+    registrar.send("Art,A,20,Mo 8-10,1-4,1", header)
+    seq, preview = registrar.seq, registrar.send("Art,A,20,Mo 8-10,1-4,2", header, since="2026-10-12")
+    assert (preview.rows[0].conflict, registrar.seq) == (Conflict.TERM_OVER, seq)
+
+
 DATED = "CRN,Course,Section,Students,Hours,Start date,End date\n"
 LAW = "77002,Law,A,30,Tu 8-10,,"
 
