@@ -14,15 +14,36 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res
 from ops.services.imports.import_undo import UndoPlan, UndoStep, plan_undo
+from ops.terminal.time_zone import current_moment
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.dry_runs import call_with_state_in_child
 from ops.web.actions.permissions import principal_for_faculty
 from ops.web.authentication import SignedInUser
+from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.import_changes import ImportChange, ImportChanges
+from projections.rooms.queries.import_changes import ImportChange, ImportChanges, import_changes
+from projections.rooms.queries.undo import UndoRefused
 
 STEPS_AT_ONCE: Final = 8
+
+
+async def read_import_changes(
+    workers: ForkedWorkerPool, history: RequestHistory, import_id: str, *, whole_term: bool
+) -> ImportChanges:
+    """Call `import_changes` in a child, because it takes seconds for a large list. Raises UndoRefused."""
+    now = current_moment()
+
+    def read() -> ImportChanges | UndoRefused:
+        try:
+            return import_changes(history, import_id, now, whole_term=whole_term)
+        except UndoRefused as refusal:
+            return refusal
+
+    result = await workers.call(read)
+    if isinstance(result, UndoRefused):
+        raise result
+    return result
 
 
 def may_undo_import(person: SignedInUser | None, imported: ImportChanges) -> bool:

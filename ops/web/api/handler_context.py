@@ -16,6 +16,7 @@ from ops.cluster.grants.model import TOKEN, Grant
 from ops.web.actions.commands import CommandSender
 from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
 from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomMapBuilder
@@ -39,6 +40,7 @@ class ApiContext:
         self.configured_rooms = configured_catalog(config).current_rooms
         self.commands = CommandSender(config, follower, WRITE_WAIT_S)
         self.people = UserSessions(config, directory, FollowedGrantLog(config, follower))
+        self.workers = ForkedWorkerPool()
         self.is_stopping: Callable[[], bool] = lambda: False
         self._services: dict[object, Any] = {}
 

@@ -31,7 +31,6 @@ from ops.web.api.reading.common_parameters import (
     resolve_filter_names,
     select_term,
 )
-from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.views.feed_cache import MEDIA_TYPE, preload_calendar_library
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting, meeting_dates, weekly_timetable
@@ -89,7 +88,6 @@ class _TimetableCache:
     def __init__(self, api: ApiContext) -> None:
         self._history = api.history
         self.meetings = lru_cache(_CACHED_MAX)(self._compute_meetings)
-        self.workers = ForkedWorkerPool()
 
     def _compute_meetings(
         self, term: str, seq: int, filters: TimetableFilters, first: date | None, with_past: bool
@@ -164,7 +162,7 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
         return render_dated_calendar((sections,))
 
     preload_calendar_library()
-    return Response(await api.get_service(_TimetableCache).workers.call(render_calendar), media_type=MEDIA_TYPE)
+    return Response(await api.workers.call(render_calendar), media_type=MEDIA_TYPE)
 
 
 ENDPOINTS: Final = (

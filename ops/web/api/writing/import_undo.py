@@ -9,14 +9,13 @@ import msgspec
 from msgspec import Meta
 
 from ops.services.effect_records import PastMeetings, meeting_texts
-from ops.terminal.time_zone import current_moment
 from ops.text.translations import get_translations
-from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
+from ops.web.actions.import_undo import may_undo_import, preview_undo, read_import_changes, send_undo
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
 from projections.rooms.commands import TERM_CLOSED
-from projections.rooms.queries.import_changes import ImportChange, Obstacle, UndoAction, import_changes
+from projections.rooms.queries.import_changes import ImportChange, Obstacle, UndoAction
 from projections.rooms.queries.undo import UndoRefused
 
 
@@ -49,7 +48,7 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     """
     api, import_id = call.api, parameters.id
     try:
-        imported = import_changes(api.history, import_id, current_moment(), whole_term=parameters.whole_term)
+        imported = await read_import_changes(api.workers, api.history, import_id, whole_term=parameters.whole_term)
     except UndoRefused as refusal:
         if refusal.conflict is not None:
             raise ApiError(409, str(refusal), code=TERM_CLOSED) from None

@@ -12,17 +12,15 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from ops.terminal.time_zone import current_moment
 from ops.text.actors import person_in_words
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.web.actions.commands import CommandSender
-from ops.web.actions.import_undo import may_undo_import, preview_undo, send_undo
+from ops.web.actions.import_undo import may_undo_import, preview_undo, read_import_changes, send_undo
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.rooms.views.links import url_with_query
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
-from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.undo import UndoRefused
 
 
@@ -33,8 +31,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
         person, translate, history = current_user(request), translations_for(request), follower.history
         import_id = request.path_params["import_id"]
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
+        workers = get_site_context(request).download_workers
         try:
-            imported = import_changes(history, import_id, current_moment(), whole_term=bool(whole_term))
+            imported = await read_import_changes(workers, history, import_id, whole_term=bool(whole_term))
         except UndoRefused as refusal:
             if refusal.conflict is not None:
                 raise HTTPException(409, translate("import_undo.closed")) from None
