@@ -36,6 +36,7 @@ PROOFS: Final = {
     "hostile_frames": Proof("python -m tests.property.hostile_frames --count", 50_000),
     "bookings": Proof("python -m tests.property.bookings.histories --count", 100_000),
     "booking_edits": Proof("python -m tests.property.bookings.edits --count", 20_000, least=11),
+    "past_meetings": Proof("python -m tests.property.bookings.whole_terms --count", 10_000, least=40),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
     "kill_primary": Proof("aulario drill kill-primary --cycles", 300),
     "kill_primary_one_round_trip": Proof("aulario drill kill-primary --one-round-trip --cycles", 100),

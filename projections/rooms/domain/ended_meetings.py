@@ -9,9 +9,10 @@ from functools import lru_cache
 
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect
-from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of
+from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, spans_of
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 
 
@@ -22,11 +23,13 @@ def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence
     """
     if effect.calendar is None:
         return []
-    changed = [when for _, when in (*effect.removed, *effect.added)] + [move.when for move in effect.moved]
-    meetings = {meeting for when in changed for meeting in _ended_meetings(when, now)}
     old, new = effect.old_requirements, effect.requirements
+    meetings: set[Occurrence] = set()
+    for requirements, groups in ((old, effect.removed), (new, effect.added), (new, effect.moved)):
+        for group in groups:
+            meetings.update(_ended_meetings(group.when, requirements, now))
     if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):
-        ended = _ended_meetings(DatedTimes(Times.of(new.times), new.times, effect.calendar), now)
+        ended = _ended_meetings(DatedTimes(Times.of(new.times), new.times, effect.calendar), new, now)
         meetings.update(meeting for meeting in ended if old.seats_on(meeting.day) != new.seats_on(meeting.day))
     return sorted(meetings)
 
@@ -36,10 +39,10 @@ def with_altered_past(effect: BookingEffect, now: Moment | None) -> BookingEffec
     return effect if now is None else effect._replace(past=tuple(altered_past_meetings(effect, now)))
 
 
-def _ended_meetings(when: DatedTimes, now: Moment) -> list[Occurrence]:
-    if when.calendar is None or not when.hours:
+def _ended_meetings(when: DatedTimes, requirements: Requirements, now: Moment) -> list[Occurrence]:
+    if when.calendar is None:
         return []
-    ended = when.stored & meetings_ending_in(when.hours, _times_before(now, when.calendar))
+    ended = when.stored & meetings_ending_in(requirements, _times_before(now, when.calendar))
     return when._replace(stored=ended).occurrences() if ended else []
 
 
@@ -50,11 +53,10 @@ def times_between(start: Moment, end: Moment | None, calendar: TermCalendar | No
     return _times_before(end, calendar) - _times_before(start, calendar)
 
 
-def meetings_ending_in(hours: Hours, period: Times) -> Times:
-    """Return the whole meetings of `Requirements.times` that end within `period`."""
-    return Times.of_spans(
-        (start, end, weeks & period.weeks_during(end - 1, end)) for start, end, weeks in spans_of(hours)
-    )
+def meetings_ending_in(requirements: Requirements, period: Times) -> Times:
+    """Return the whole meetings that end within `period`. A booking for all week has none, even from a given day."""
+    spans = spans_of(requirements.times) if requirements.hours else ()
+    return Times.of_spans((start, end, weeks & period.weeks_during(end - 1, end)) for start, end, weeks in spans)
 
 
 @lru_cache(maxsize=256)  # the bookings of one change share their moment

@@ -45,7 +45,7 @@ def keep_ended_meetings(former: BookingState, current: BookingState, period: Tim
     # Meetings in a break do not take place, but they keep a room because the breaks may change.
     in_former = unchanged_meetings(former.requirements.times, requirements.times)
     in_current = unchanged_meetings(current.requirements.times, requirements.times)
-    former_times = in_former - (in_current & meetings_ending_in(requirements.times, period))
+    former_times = in_former - (in_current & meetings_ending_in(requirements, period))
     placements = _join_placements(former.placements, former_times, current.placements, in_current - former_times)
     return current._replace(requirements=requirements, placements=placements)
 
@@ -67,7 +67,7 @@ def without_changes_during(current: BookingState, earlier: BookingState, period:
 
 
 def _ended(booking: BookingState, period: Times) -> Times:
-    return booking.meetings & meetings_ending_in(booking.requirements.times, period)
+    return booking.meetings & meetings_ending_in(booking.requirements, period)
 
 
 def _record(booking: BookingState, times: Times) -> _Record:

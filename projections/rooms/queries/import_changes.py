@@ -195,7 +195,7 @@ class _ImportReader:
             return change
         current = booking.to_state()
         whole = current._replace(released=ALWAYS if change.action == UndoAction.WITHDRAW else NEVER)
-        ended = meetings_ending_in(booking.hours, self._period_since(booking, seq))
+        ended = meetings_ending_in(booking.requirements, self._period_since(booking, seq))
         if not (ended := ended & (current.meetings | whole.meetings)):
             return self._with_past(change, current, whole, whole)
         target = current._replace(released=(whole.released - ended) | (current.released & ended))

@@ -172,7 +172,7 @@ def _without_use_during(
         for booking in history.bookings_in_rooms(term, positions):
             placements = booking.past_placements if booking.ended_seq else booking.placements
             times = union(times_in_room(placements, position) for position in positions) & scope
-            meetings += booking.dated_times(times & meetings_ending_in(booking.hours, period)).occurrences()
+            meetings += booking.dated_times(times & meetings_ending_in(booking.requirements, period)).occurrences()
         if meetings:
             first, last = min(meetings), max(meetings, key=lambda meeting: (meeting.day, meeting.end))
             used = times_between(Moment(first.day, first.start), Moment(last.day, last.end), calendar)

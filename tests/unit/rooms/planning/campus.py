@@ -18,8 +18,8 @@ ROOMS = (
 )
 
 
-def campus() -> Driver:
-    driver = Driver(RoomsMachine(default_catalog()))
+def campus(local_time=None) -> Driver:
+    driver = Driver(RoomsMachine(default_catalog(), local_time=local_time))
     driver.begin_epoch()
     driver.do(OpenTerm("open", TERM, ROOMS, "operator:ana"))
     return driver

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from datetime import datetime
 from unittest.mock import patch
 from uuid import uuid4
 
@@ -36,11 +37,12 @@ FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", get
 class Registrar:
     """Imports files into a term whose classrooms are computers (30 seats, pc), plain (40) and large (90).
 
-    `report` has the results of the latest preview.
+    `report` has the results of the latest preview, and `now` is the time that events record.
     """
 
     def __init__(self, *, has_dates=False, is_activated=False):
-        self.driver, self.programs, self.import_id = campus(), {}, ""
+        self.driver, self.programs, self.import_id = campus(lambda _: self.now), {}, ""
+        self.now, self._history = datetime(2026, 8, 1), RequestHistory()  # noqa: DTZ001 - local time
         if is_activated:
             self.driver.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         if has_dates:
@@ -49,7 +51,10 @@ class Registrar:
 
     @property
     def history(self):
-        return RequestHistory.of(self.driver.batches)
+        for batch in self.driver.batches:
+            if batch.first_seq > self._history.seq:
+                self._history.apply(batch)
+        return self._history
 
     @property
     def seq(self):
@@ -90,12 +95,12 @@ class Registrar:
         with patch.object(self.driver, "decide", decide_attributed):
             yield
 
-    def undo(self):
+    def undo(self, now=None):
         """Undo the latest import, and return the changes that are left alone."""
         state = Fold([self.driver.machine.fresh()])
         for batch in self.driver.batches:
             state.apply(batch)
-        plan = plan_undo(state, import_changes(self.history, self.import_id), dict.fromkeys(FACULTIES, OPERATOR))
+        plan = plan_undo(state, import_changes(self.history, self.import_id, now), dict.fromkeys(FACULTIES, OPERATOR))
         with self._attributed(Attribution(undone_import_id=self.import_id)):
             for step in plan.steps:
                 assert step.refused_changes(self.driver.do(step.command)) == []
