@@ -190,3 +190,9 @@ def test_import_error_names_the_cause_and_suggests_columns(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read(text)
     assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)
+
+
+@pytest.mark.parametrize("title", ["display_name", "Shown as", "Se muestra como"])
+def test_the_displayed_name_in_an_export_is_not_imported(title):
+    exported = read(f"program,group,hours,{title}\nAlgebra,01,Mo 8-10,Rings 02\n")
+    assert exported.requests == read("program,group,hours\nAlgebra,01,Mo 8-10\n").requests
