@@ -133,8 +133,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
                 dates = dates_in_words(dated_times, translate)
                 rows.append((*section, booking.faculty, room, destination or "", dates, booking.name))
         keys = [*MOVES_HEADS, *(["placements.dates"] if any(row[-2] for row in rows) else ())]
-        headings = [*map(translate, keys)]
-        cells = [row[: len(keys)] for row in rows]
+        headings = [*map(translate, keys), translate("placements.display_name")]
+        cells = [(*row[: len(keys)], row[-1]) for row in rows]
         return table_download_response(f"{translate('log.moves')} {seq}", request.url.path, headings, cells)
 
     async def start_verification(_request: Request) -> Response:

@@ -251,6 +251,7 @@ def _build_room_table(
     keys = list(_COLUMNS)
     for columns in _OPTIONAL_COLUMNS:
         keys += columns if any(row.get(columns[-1]) for row in rows) else ()
+    keys += ["placements.display_name"] if is_export else []
     return list(map(translate, keys)), [
         [row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in matching_ids
     ]

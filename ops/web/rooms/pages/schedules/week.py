@@ -287,7 +287,7 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
         name, meetings = select_meetings(request)
         translate = translations_for(request)
         rows = [timetable_row(follower.history, meeting, translate) for meeting in meetings]
-        extra_columns = non_empty_columns(rows, APPENDED_COLUMNS)
+        extra_columns = [*non_empty_columns(rows, APPENDED_COLUMNS), "display_name"]
         headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in extra_columns)]
         cells = [[row.get(column) for column in (*COLUMNS, *extra_columns)] for row in rows]
         return table_download_response(name, request.url.path, headings, cells)
