@@ -21,7 +21,7 @@ import click
 from es.durable_files import flush_directory
 from es.errors import LogContradicted, LogDamaged, LogMissing
 from es.log.base import NodeIdentity
-from es.log.lmdb_log import LmdbLog
+from es.log.lmdb_log import LmdbLog, has_log
 from es.log.verify import verify_in_child
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.file import render_toml
@@ -36,6 +36,7 @@ from ops.config.application_lookup import initial_principals, principal_kinds
 from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster_directory, write_file_atomically
 from ops.log.audit import find_rule_violations
 from ops.log.backup_directory import (
+    ARCHIVE_PREFIX,
     COMPLETE,
     CONTENTS,
     LOG,
@@ -44,7 +45,6 @@ from ops.log.backup_directory import (
     SIGNERS,
     TIME,
     BackupCompletionMarker,
-    read_completion_marker,
 )
 from ops.log.checkpoint_evidence import CheckpointEvidence, collect_checkpoint_evidence
 from ops.log.copying import append_committed_batches
@@ -87,7 +87,7 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     source = call_in_child_process(directory, partial(choose_longest_log, config, local_logs))
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
-    _set_aside_restored_backup(directory, target)
+    _set_aside_replaced_backup(directory, config.cluster_id, source.data_dir, target)
     call_in_child_process(
         source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id, final=final)
     )
@@ -108,22 +108,36 @@ def backup(target: Path, directory: Path, final: bool) -> None:
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
 
 
-def _set_aside_restored_backup(directory: Path, target: Path) -> None:
-    """If `target` is a backup of the cluster from which this one was restored, move it into a subdirectory.
+def _set_aside_replaced_backup(directory: Path, cluster_id: str, source: Path, target: Path) -> None:
+    """If `target` is a backup of a cluster that this restored one replaces, move it into a subdirectory.
 
     It may have events that the restored cluster lacks. `target` itself may be a mount point, so it is not renamed.
     """
-    if not (directory / RESTORED_FROM_FILE).exists() or not (target / COMPLETE).exists():
+    if not (directory / RESTORED_FROM_FILE).exists() or not has_log(target / LOG):
         return
-    old_cluster_id = read_completion_marker(target).cluster_id
-    if old_cluster_id != (directory / RESTORED_FROM_FILE).read_text(encoding="utf-8").strip():
+    if (target / f"{ARCHIVE_PREFIX}{cluster_id}").exists():
+        return  # this cluster was itself replaced, and must not displace its successor's backup
+    old_cluster_id, old_first_hash = call_in_child_process(target / LOG, partial(_read_log_origin, target / LOG))
+    if old_cluster_id == cluster_id:
         return
-    archive = target / f"before-restore-{old_cluster_id}"
+    # A restore keeps the hash chain, so all clusters that descend from one original have the same first batch.
+    _, first_hash = call_in_child_process(source, partial(_read_log_origin, source))
+    parent_id = (directory / RESTORED_FROM_FILE).read_text(encoding="utf-8").strip()
+    if old_cluster_id != parent_id and old_first_hash not in (None, first_hash):
+        return
+    archive = target / f"{ARCHIVE_PREFIX}{old_cluster_id}"
     archive.mkdir(exist_ok=True)
-    for name in CONTENTS:  # the marker is last, so the next run completes an interrupted move
+    for name in reversed(CONTENTS):  # the log is last, so the next run completes an interrupted move
         if (target / name).exists():
             (target / name).rename(archive / name)
     echo(f"note: moved the backup from before the restore to {archive}", err=True)
+
+
+def _read_log_origin(data: Path) -> tuple[str, bytes | None]:
+    """Return a log's cluster id, and the hash of its first batch unless it is empty."""
+    with closing(LmdbLog.open(data, readonly=True)) as log:
+        first = log.stamp_at(1)
+        return log.identity.cluster_id, None if first is None else first.hash
 
 
 # -- copying the log

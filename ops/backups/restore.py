@@ -101,7 +101,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     )  # only now, so that no bundle allows this directory's keys
 
     click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
-    print_restored_grants(grants, directory)
+    print_restored_grants(grants, None if bundles else directory)
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     if bundles:
         print_bundles(bundles)

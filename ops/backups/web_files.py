@@ -176,13 +176,16 @@ def _append_revocations(data: Path, grant_ids: list[str]) -> None:
             append_committed_batches(log, iter([batch.seal()]))
 
 
-def print_restored_grants(grants: RestoredGrants, directory: Path) -> None:
-    """List the feeds and the ended links, and the commands that create the tokens again."""
+def print_restored_grants(grants: RestoredGrants, directory: Path | None) -> None:
+    """List the feeds and the ended links, and the commands that create the tokens again.
+
+    `directory` is None if the cluster will run in the directories that `aulario join` creates.
+    """
     if not grants.is_known:
         click.echo("This backup was made by an older version, and has no calendar feeds or API tokens.")
         click.echo("Create any that you need again with `aulario web calendar new` and `aulario web token new`.")
         return
-    dir_option = pasteable_option("--dir", directory)
+    dir_option = pasteable_option("--dir", directory or "cluster")
     click.echo(f"Restored {format_count(len(grants.feeds), 'calendar feed')}{':' if grants.feeds else '.'}")
     for feed in grants.feeds:
         click.echo(f"  {printable_text(feed.describe())}")
@@ -198,3 +201,5 @@ def print_restored_grants(grants: RestoredGrants, directory: Path) -> None:
     for token in grants.tokens:
         options = [pasteable_option("--as", principal) for principal in token.principals]
         click.echo(f"  {printable_text(pasteable_command('web token new', [token.name], *options, dir_option))}")
+    if directory is None and (grants.feeds or grants.tokens):
+        click.echo("Run these commands on a server's machine, with the directory that `aulario join` created.")

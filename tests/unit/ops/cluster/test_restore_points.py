@@ -60,6 +60,54 @@ def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(bac
 
 
 @pytest.mark.slow
+def test_the_nightly_backup_continues_after_each_further_restore(backed_up):
+    home = backed_up.home
+    replaced_ids = []
+
+    def restore_and_back_up(source, directory):
+        replaced_ids.append(read_completion_marker(home / "backup").cluster_id)
+        run(home, "restore", source, "--dir", directory)
+        run(home, "backup", "backup", "--dir", directory)
+        assert read_completion_marker(home / "backup").cluster_id == load_next_start_config(home / directory).cluster_id
+
+    restore_and_back_up("backup", "child")
+    restore_and_back_up(f"backup/before-restore-{replaced_ids[0]}", "sibling")
+    run(home, "restore", "backup", "--dir", "unused")
+    run(home, "backup", "elsewhere", "--dir", "unused")
+    restore_and_back_up("elsewhere", "grandchild")
+
+    for cluster_id in replaced_ids:
+        assert len(allocations(home, f"backup/before-restore-{cluster_id}")) == 2
+    for replaced in ("cluster", "child"):
+        assert_refused(home, ["backup", "backup", "--dir", replaced], "holds a different history")
+
+
+@pytest.mark.slow
+def test_a_restored_cluster_keeps_the_backup_of_an_unrelated_one(backed_up):
+    home = backed_up.home
+    run(home, "init", "--dir", "other", "--faculties", 1)
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.now_us += 1
+    driver.begin_epoch()
+    with closing(LmdbLog.open(home / "other/server-a")) as log:
+        log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    run(home, "backup", "other-backup", "--dir", "other")
+    run(home, "restore", "backup", "--dir", "new")
+    assert_refused(home, ["backup", "other-backup", "--dir", "new"], "holds a different history")
+
+
+@pytest.mark.slow
+def test_after_a_restore_to_several_machines_the_printed_commands_name_the_joined_directory(backed_up):
+    home = backed_up.home
+    run(home, "web", "token", "new", "sis")
+    run(home, "web", "calendar", "new", allocations(home, "cluster")[0]["classrooms"][0])
+    run(home, "backup", "backup")
+    output = run(home, "restore", "backup", "--dir", "restored", A, B, WITNESS).stdout
+    assert "aulario web token new sis --as auditor:local --dir cluster\n" in output
+    assert "aulario web calendar revoke ID --dir cluster\n" in output
+
+
+@pytest.mark.slow
 def test_restore_at_a_time(backed_up):
     run(backed_up.home, "restore", "backup", "--dir", "early", "--at", "1970-01-02 00:00Z")
     assert [row["transaction_id"] for row in allocations(backed_up.home, "early")] == ["t1"]
