@@ -137,7 +137,7 @@ def _submit_request(
     if request.term is None and (warning := ignored_term_warning(config, cluster.cluster_flag)):
         echo(warning, err=True)
     if review:
-        from ops.rooms.bookings.request_prompts import look_up_program_id, review_proposal
+        from ops.rooms.bookings.proposal_prompt import look_up_program_id, review_proposal
 
         if not sys.stdin.isatty():
             raise click.UsageError("--review requires a terminal")

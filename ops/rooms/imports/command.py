@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import datetime
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import click
 
+from ops.rooms.imports.file_options import FileOptions
 from ops.terminal.confirmation import yes_option
 from ops.terminal.options import (
     DATE,
@@ -20,29 +20,6 @@ from ops.terminal.options import (
     sheet_option,
 )
 from ops.terminal.output import JSON, TABLE, output_option
-
-
-class FileOptions(NamedTuple):
-    """How to read and plan a file. `replaces` is as in `ImportOptions`."""
-
-    columns: str | None
-    sheets: tuple[str, ...]
-    duration: int | None
-    again: bool
-    apart: bool
-    cross_listed: bool
-    first: datetime | None
-    whole_term: bool
-    replaces: bool | None
-    release_missing: bool
-    list_name: str | None
-    keep_rooms: bool
-    in_order: bool
-    ignore_order: bool
-    move: bool
-    add_faculties: bool
-    confirmed_faculties: tuple[str, ...]
-    yes: bool
 
 
 @click.command("import")

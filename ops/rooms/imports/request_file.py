@@ -22,7 +22,7 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_longest_log
-from ops.rooms.imports.command import FileOptions
+from ops.rooms.imports.file_options import FileOptions
 from ops.rooms.imports.import_output import (
     LANGUAGE,
     ProgressLine,
