@@ -60,6 +60,9 @@ class DirectoryOperations:
         yield events.GrantCreated(feed)
         yield events.GrantsRevoked((token.id,), "revoked")
         yield events.FormatLevelRaised(NEWEST_LEVEL)
+        position = events.MailPositionSaved("replayed", "a", 300_000, number, number, "owner:eva", ("owner:ana",))
+        yield position
+        yield position._replace(deferred=(), is_finished=True)
         yield from self._undo_round(f"crowded {number}")
 
     def _undo_round(self, name):

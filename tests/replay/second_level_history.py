@@ -5,7 +5,7 @@ from __future__ import annotations
 from es.machine import Accepted
 from projections.rooms.commands import CloseTerm, OpenTerm, Reinstate, Release, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
+from projections.rooms.directory.events import FormatLevelRaised, ImportStarted, MailPositionSaved
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
@@ -47,6 +47,9 @@ def add_second_level_history(driver):
     driver.set_log_time("2030-08-28 16:45")
     do(Release("withdrawn", 1, OPERATOR, "undone", by_import=True, at=weeks("1", "4-53")), undone)
     do(Reinstate("returns", 1, OPERATOR, "undone", released_seq, at=weeks("5-53")), undone)
+
+    position = MailPositionSaved("kept", "a", 300_000, released_seq, released_seq, "owner:eva", ("faculty:1",))
+    do(ChangeDirectory("mail", position, "web:a"))
 
     driver.set_log_time("2030-09-10 12:00")
     do(CloseTerm(TERM, OPERATOR))

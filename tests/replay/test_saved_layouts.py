@@ -113,6 +113,11 @@ def test_stored_snapshots_of_format_level_2_have_the_moments_and_the_meetings_th
     assert history.bookings_with_id("offered")[0].is_undone
 
 
+def test_stored_snapshots_have_the_mail_position() -> None:
+    position = restored_history("rooms-mail").directory.mail_position
+    assert (position.sender, position.recipient, position.deferred) == ("a", "owner:eva", ("faculty:1",))
+
+
 def test_stored_booking_without_meetings_is_released() -> None:
     allocations = AllocationHistory(restored_history("rooms-cancelled")).allocations_in("2029-1")
     states = {allocation.group: (allocation.state, allocation.classrooms) for allocation in allocations}

@@ -6,8 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from es.name_validation import TEXT_CHARS_MAX
 from nodes.rooms.wire.field_types import ATTRIBUTION, ID, NUMBER
 from nodes.rooms.wire.fields import (
+    BOOL,
     MAP,
     NAME,
     NONEMPTY,
@@ -64,6 +66,13 @@ def _check_grant(grant: Grant, _fields: Mapping[str, Any]) -> None:
 _GRANT_ID: Final = _hex_type(ID_LENGTH)
 _HASH: Final = _hex_type(64)
 _KIND: Final = validated_type("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
+_RECIPIENT_CHARS_MAX: Final = 3 * TEXT_CHARS_MAX  # a prefix and a name, which may be longer in lower case
+_RECIPIENT: Final = validated_type(
+    "text",
+    f"must be text of at most {_RECIPIENT_CHARS_MAX} characters",
+    lambda value: type(value) is str and len(value) <= _RECIPIENT_CHARS_MAX,
+)
+_RECIPIENTS: Final = FieldType(list_reader(_RECIPIENT.read, "recipient", 0, events.MAIL_DEFERRED_MAX), list)
 
 _GRANT: Final = declare_message(
     Grant,
@@ -119,6 +128,18 @@ _CHANGES: Final = (
         Field("semester", "term", NAME),
         Field("facultades", "faculty_ids", FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)),
         Field("huella", "digest", NAME, ""),
+    ),
+    declare_message(
+        events.MailPositionSaved,
+        "correo",
+        Field("cluster", "cluster_id", NAME),
+        Field("remitente", "sender", NAME),
+        Field("plazo_ms", "lease_ms", ID),
+        Field("desde", "first_seq", NUMBER),
+        Field("hasta", "last_seq", NUMBER),
+        Field("destinatario", "recipient", _RECIPIENT, ""),
+        Field("aplazados", "deferred", _RECIPIENTS, ()),
+        Field("terminado", "is_finished", BOOL, False),
     ),
 )
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}

@@ -45,6 +45,7 @@ Script: TypeAlias = Generator[Any, Result, None]
 
 ADDED_FACULTY = FACULTIES + 1
 DATED_TERM = "dated term"
+MAIL_LEASE_MS = 500
 SMALL_ROOM = Room("small room", CLASSROOM, "annex", 10)
 
 
@@ -142,6 +143,10 @@ class DirectoryLoad(RoomsLoad):
                     raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
             # Only now, so that the first round runs at the level of the previous release.
             yield build_change_command(events.FormatLevelRaised(NEWEST_LEVEL))
+            # The interfaces compete for the mail. The audit checks which positions the primary accepts.
+            seq = self._answered_seqs[name]
+            position = events.MailPositionSaved("simulated", str(-name), MAIL_LEASE_MS, seq, seq, is_finished=True)
+            yield build_change_command(position)
             yield from self._generate_undo_commands(name)
 
     def _generate_undo_commands(self, name: int) -> Script:

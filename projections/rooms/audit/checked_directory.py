@@ -21,6 +21,7 @@ _LEVELS: Final = {
     ("Corrected", 4): 1,
     ("Reinstated", 1): 1,
     ("ImportStarted", 2): 2,
+    ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
     ("Released", 3): 2,
 }
@@ -41,7 +42,7 @@ class _CheckedGrant:
 
 
 class CheckedDirectory:
-    """Reports violations of the rules activation, moment, grant, import, program, actor and reference."""
+    """Reports violations of the rules activation, moment, grant, import, mail, program, actor and reference."""
 
     def __init__(self, report: Callable[[str, str], None]) -> None:
         self._report_violation = report
@@ -52,6 +53,8 @@ class CheckedDirectory:
         self._faculty_ids: set[int] = set()
         self._latest_import_ids: dict[tuple[str, int], str] = {}
         self._superseded_import_ids: set[str] = set()
+        self._mail_position: directory.MailPositionSaved | None = None
+        self._mail_position_us = 0
         self._program_ids: set[tuple[int, int]] = set()
         self._program_names: set[tuple[int, str]] = set()
         self._program_alias_ids: set[tuple[int, int]] = set()
@@ -141,6 +144,8 @@ class CheckedDirectory:
                     self._faculty_ids.add(faculty_id)
             case directory.ImportStarted():
                 self._start_import(record)
+            case directory.MailPositionSaved():
+                self._save_mail_position(record, now_us)
             case directory.ProgramAliased():
                 alias = record.faculty_id, record.alias
                 if alias in self._program_alias_ids or (record.faculty_id, record.program_id) not in self._program_ids:
@@ -182,6 +187,19 @@ class CheckedDirectory:
         earlier_ids = {self._latest_import_ids[scope] for scope in scopes if scope in self._latest_import_ids}
         self._superseded_import_ids |= earlier_ids - {record.import_id}
         self._latest_import_ids.update(dict.fromkeys(scopes, record.import_id))
+
+    def _save_mail_position(self, new: directory.MailPositionSaved, now_us: int) -> None:
+        old, silence_us = self._mail_position, now_us - self._mail_position_us
+        self._mail_position, self._mail_position_us = new, now_us
+        if old is None or old.cluster_id != new.cluster_id:
+            return
+        if new.sender != old.sender and silence_us < 1_000 * old.lease_ms:
+            self._report_violation("mail", f"{new.sender} takes over the mail during the lease of {old.sender}")
+        if (new.first_seq, new.last_seq) != (old.first_seq, old.last_seq):
+            if not old.is_finished or new.first_seq <= old.last_seq:
+                self._report_violation("mail", f"the range from event {new.first_seq} begins before the last one ends")
+        elif not new.is_finished and (old.is_finished or new.recipient < old.recipient):
+            self._report_violation("mail", f"the position in the range from event {new.first_seq} goes back")
 
     def _register_program(self, record: events.ProgramRegistered) -> None:
         program, name = (record.faculty_id, record.program_id), (record.faculty_id, record.program)

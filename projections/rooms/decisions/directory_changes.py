@@ -12,7 +12,13 @@ from projections.rooms.commands import Result
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.directory import events
-from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED, ChangeDirectory
+from projections.rooms.directory.commands import (
+    INVALID_GRANT,
+    NOT_ACTIVATED,
+    NOT_ACTIVATED_REASON,
+    SUPERSEDED,
+    ChangeDirectory,
+)
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.state import Directory
@@ -75,6 +81,9 @@ def _build_change_event(
         case events.ImportStarted():
             _require_term_not_closed(state, change.term)
             return _start_import(directory, change)
+        case events.MailPositionSaved():
+            _check_mail_position(directory, change, now_us)
+            return change  # even an equal position is logged, because it renews the lease
 
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
@@ -154,3 +163,23 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
     if latest_ids == {change.import_id}:
         return None
     return change if directory.format_level >= MOMENTS_LEVEL else change._replace(digest="")
+
+
+def _check_mail_position(directory: Directory, position: events.MailPositionSaved, now_us: int) -> None:
+    if directory.format_level < MOMENTS_LEVEL:
+        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+    previous = directory.mail_position
+    if previous is None or previous.cluster_id != position.cluster_id:
+        return
+    if position.sender != previous.sender and now_us < directory.mail_lease_end_us:
+        raise _InvalidChange(commands.CONFLICT, f"the web interface {previous.sender} is sending the mail; try later")
+    if (position.first_seq, position.last_seq) == (previous.first_seq, previous.last_seq):
+        is_in_order = _progress_in_range(position) >= _progress_in_range(previous)
+    else:
+        is_in_order = previous.is_finished and position.first_seq > previous.last_seq
+    if not is_in_order:
+        raise _InvalidChange(commands.CONFLICT, "the mail position does not follow the saved one; read the log again")
+
+
+def _progress_in_range(position: events.MailPositionSaved) -> tuple[bool, str, int]:
+    return position.is_finished, position.recipient, -len(position.deferred)

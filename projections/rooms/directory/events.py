@@ -71,6 +71,28 @@ class ImportStarted(NamedTuple):
     digest: str = ""
 
 
+class MailPositionSaved(NamedTuple):
+    """The web interface `sender` has got this far with the mail about the events `first_seq` to `last_seq`.
+
+    cluster_id   a restored cluster has another id, and ignores the positions in its backup
+    lease_ms     how long no other interface may take over
+    recipient    the last recipient that was tried, in sorted order; see `queries.notices`
+    deferred     the recipients up to `recipient` that the relay refused for now
+    """
+
+    cluster_id: str
+    sender: str
+    lease_ms: int
+    first_seq: int
+    last_seq: int
+    recipient: str = ""
+    deferred: tuple[str, ...] = ()
+    is_finished: bool = False
+
+
+MAIL_DEFERRED_MAX: Final = 20
+
+
 class ProgramAliased(NamedTuple):
     """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
 
@@ -89,6 +111,7 @@ DirectoryChange = (
     | FacultiesAdded
     | CurrentTermChosen
     | ImportStarted
+    | MailPositionSaved
 )
 DirectoryEvent = DirectoryChange | ProgramAliased
 

@@ -37,6 +37,9 @@ class Directory:
         """The ids of superseded imports, oldest first."""
         self.program_aliases: dict[tuple[int, int], int] = {}
         """The program id in the log, by faculty id and the id that the faculty's process uses."""
+        self.mail_position: events.MailPositionSaved | None = None
+        self.mail_lease_end_us = 0
+        """The log time from which another web interface may take over the mail."""
 
     @property
     def is_active(self) -> bool:
@@ -71,6 +74,9 @@ class Directory:
                 self.current_term = record.term
             case events.ImportStarted():
                 self._start_import(record)
+            case events.MailPositionSaved():
+                self.mail_position = record
+                self.mail_lease_end_us = ts_us + 1_000 * record.lease_ms
             case events.ProgramAliased():
                 self.program_aliases[record.faculty_id, record.alias] = record.program_id
 
@@ -126,6 +132,7 @@ class Directory:
             tuple(self.program_aliases.items()),
             # At the first level the data must equal that of release 0.3.0, because servers compare its digest.
             *([self.format_level] if self.format_level > DIRECTORY_LEVEL else ()),
+            *([tuple(self.mail_position), self.mail_lease_end_us] if self.mail_position else ()),
         )
 
     @classmethod
@@ -145,4 +152,8 @@ class Directory:
         directory.latest_imports = dict(imports)
         directory.superseded_imports = dict.fromkeys(superseded)
         directory.program_aliases = dict(aliases)
+        if len(later_fields) > 1:
+            position = events.MailPositionSaved(*later_fields[1])
+            directory.mail_position = position._replace(deferred=tuple(position.deferred))
+            directory.mail_lease_end_us = later_fields[2]
         return directory

@@ -37,7 +37,10 @@ KINDS: Final = {
     ),
     "names": ("FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
     "access": ("GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked"),
-    "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
+    "cluster": (
+        "EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised",
+        "MailPositionSaved",
+    ),
 }  # fmt: skip
 """The event types that each filter of the log page selects."""
 

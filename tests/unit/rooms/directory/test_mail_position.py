@@ -1,0 +1,80 @@
+"""The primary lets one web interface at a time send the mail, and never lets its position go back."""
+
+from __future__ import annotations
+
+import pytest
+
+from projections.rooms import events
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.directory.events import FormatLevelRaised, MailPositionSaved
+from projections.rooms.domain.moment import Moment, log_time_in
+from tests.unit.rooms.directory.office import Office
+
+LEASE_US = 300_000_000
+STARTED = MailPositionSaved("cluster", "a", LEASE_US // 1_000, 10, 20)
+DEFERRING = STARTED._replace(recipient="owner:eva", deferred=("faculty:1", "owner:ana"))
+FINISHED = STARTED._replace(recipient="owner:eva", is_finished=True)
+NEXT_RANGE = STARTED._replace(first_seq=21, last_seq=30)
+
+
+def office_at(position):
+    office = Office()
+    office.change(FormatLevelRaised(2))
+    assert office.change(position) == "ACCEPTED"
+    return office
+
+
+def audit_after_forging(office, position):
+    event = events.event_of(position, f"web:{position.sender}", "t")
+    office.commit(events.NAME, events.with_moment(event, Moment.of(log_time_in(None, office.now_us))))
+    return [violation.rule for violation in check_rooms(office.batches)]
+
+
+def test_position_needs_the_second_format_level():
+    office = Office()
+    assert office.change(STARTED) == "NOT_ACTIVATED"
+    assert audit_after_forging(office, STARTED) == ["activation"]
+
+
+def test_position_advances_and_survives_snapshots():
+    office = office_at(STARTED)
+    for position in (STARTED, DEFERRING, DEFERRING._replace(deferred=("owner:ana",)), FINISHED, NEXT_RANGE):
+        assert office.change(position) == "ACCEPTED"
+        assert office.directory.mail_position == position
+        office.verify()
+
+
+@pytest.mark.parametrize(
+    ("saved", "refused"),
+    [
+        (DEFERRING, STARTED),
+        (FINISHED, DEFERRING),
+        (DEFERRING, NEXT_RANGE),
+        (STARTED, STARTED._replace(last_seq=25)),
+        (FINISHED, NEXT_RANGE._replace(first_seq=20)),
+        (STARTED, STARTED._replace(sender="b")),
+    ],
+)
+def test_position_that_would_repeat_or_skip_mail_is_refused_and_audited(saved, refused):
+    office = office_at(saved)
+    assert office.change(refused) == "CONFLICT"
+    assert office.directory.mail_position == saved
+    assert audit_after_forging(office, refused) == ["mail"]
+
+
+def test_another_interface_takes_over_when_the_renewed_lease_ends():
+    office = office_at(STARTED)
+    office.now_us += LEASE_US - 1
+    assert office.change(STARTED) == "ACCEPTED"
+    office.now_us += LEASE_US - 1
+    assert office.change(STARTED._replace(sender="b"), actor="web:b") == "CONFLICT"
+    office.now_us += 1
+    assert office.change(STARTED._replace(sender="b"), actor="web:b") == "ACCEPTED"
+    assert office.change(DEFERRING) == "CONFLICT"
+    office.verify()
+
+
+def test_restored_cluster_ignores_the_position_in_its_backup():
+    office = office_at(DEFERRING)
+    assert office.change(FINISHED._replace(cluster_id="restored", sender="b"), actor="web:b") == "ACCEPTED"
+    office.verify()
