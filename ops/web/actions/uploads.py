@@ -14,7 +14,18 @@ from ops.text.translations import get_translations
 UPLOADS_MAX: Final = 50
 """Beyond this number the oldest entry is evicted, and its file must be uploaded again."""
 
+MEMORY_BYTES_MAX: Final = 500_000_000
+"""The same for the estimated memory of a store's entries. The newest entry is kept whatever its size."""
+
+_BYTES_PER_FILE_BYTE: Final = 25  # a short cell becomes a string object
+_BYTES_PER_ROW: Final = 4_000  # a request with its preview and result
+
 Upload = TypeVar("Upload")
+
+
+def estimate_parsed_bytes(data: bytes, row_count: int) -> int:
+    """Estimate the memory of a parsed file. The size alone says little about a spreadsheet, which is compressed."""
+    return len(data) * _BYTES_PER_FILE_BYTE + row_count * _BYTES_PER_ROW
 
 
 class Uploads(Generic[Upload]):
@@ -23,14 +34,20 @@ class Uploads(Generic[Upload]):
     def __init__(self, limit: int = UPLOADS_MAX) -> None:
         self._max_uploads = limit
         self._uploads: OrderedDict[str, Upload] = OrderedDict()
+        self._bytes_by_key: dict[str, int] = {}
 
-    def store(self, upload: Upload) -> str:
-        """Store an upload and return its key."""
+    def store(self, upload: Upload, memory_bytes: int = 0) -> str:
+        """Store an upload and return its key. Small entries may omit `memory_bytes`."""
         key = secrets.token_urlsafe(12)
         self._uploads[key] = upload
-        if len(self._uploads) > self._max_uploads:
-            self._uploads.popitem(last=False)
+        self._bytes_by_key[key] = memory_bytes
+        while len(self._uploads) > 1 and self._is_over_limit():
+            oldest_key, _ = self._uploads.popitem(last=False)
+            del self._bytes_by_key[oldest_key]
         return key
+
+    def _is_over_limit(self) -> bool:
+        return len(self._uploads) > self._max_uploads or sum(self._bytes_by_key.values()) > MEMORY_BYTES_MAX
 
     def get(self, key: str) -> Upload | None:
         """Return the upload with this key, or None if it is unknown or was evicted."""

@@ -12,10 +12,13 @@ import pytest
 
 from es.limits import ENTRY_BYTES_MAX
 from nodes.imports.files.workbook import ROWS_MAX
+from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.web import sessions
+from ops.web.actions.uploads import MEMORY_BYTES_MAX, Uploads
 from ops.web.api import app as api_app
 from ops.web.api.problems import ApiError
 from ops.web.api.validation import parse_body
+from ops.web.authentication import UserSessions
 from ops.web.forms import FORM_BYTES_MAX
 from ops.web.rooms import app as rooms_app
 from ops.web.server import render_template
@@ -123,6 +126,26 @@ def test_upload_may_be_larger_than_a_form(site, path, header):
 )
 def test_body_is_not_read_without_sign_in(site, method, path, expected):
     assert send(site, method, path, upload("x" * 500_000), MULTIPART | SIGNED_OUT) == expected
+
+
+@pytest.mark.parametrize(
+    ("role", "path"),
+    [("auditor:local", "/pedir/lista"), ("auditor:local", "/periodos/lista"), ("program:1/*", "/periodos/lista")],
+)
+def test_upload_is_not_read_unless_the_user_may_import_it(site, role, path):
+    session = UserSessions(site.config, site.directory).sign_in(create_sign_in_code(site.directory, role))
+    headers = MULTIPART | {"cookie": f"aulario-http={session}"}
+    assert send(site, "POST", path, upload("Room,Seats\nA1,20"), headers) == (403, 0)
+
+
+def test_oldest_uploads_are_evicted_until_the_others_fit_in_memory():
+    uploads = Uploads()
+    keys = [uploads.store(name, MEMORY_BYTES_MAX // 3) for name in "abc"]
+    assert list(map(uploads.get, keys)) == ["a", "b", "c"]
+    keys.append(uploads.store("d", MEMORY_BYTES_MAX // 2))
+    assert list(map(uploads.get, keys)) == [None, None, "c", "d"]
+    keys.append(uploads.store("e", MEMORY_BYTES_MAX + 1))
+    assert list(map(uploads.get, keys)) == [None, None, None, None, "e"]
 
 
 @pytest.mark.parametrize(

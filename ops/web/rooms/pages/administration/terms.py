@@ -24,7 +24,7 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.web.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
 from ops.web.actions.import_archive import FileStore
-from ops.web.actions.uploads import FileReview, Uploads
+from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
@@ -105,6 +105,8 @@ def build_routes(
 
     async def upload_room_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
+        if operator_principal(current_user(request)) is None:
+            raise HTTPException(403)
         form, translate = await read_form(request, accepts_file=True), translations_for(request)
         term, file = clean_text(str(form.get("periodo", ""))), await chooser.read_uploaded_file(request, form)
         show_again = partial(
@@ -121,9 +123,9 @@ def build_routes(
         except InvalidImportFile as invalid:
             error = f"{file.name}: {import_error_in_words(invalid, translate)}"
             return await chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
-        key = uploads.store(
-            CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.store_for_review(file, room_import))
-        )
+        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.store_for_review(file, room_import))
+        row_count = len(room_import.rooms) + len(room_import.problems)
+        key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
         return RedirectResponse(f"{PATH}/lista/{key}", 303)
 
     async def preview_room_list(request: Request) -> Response:

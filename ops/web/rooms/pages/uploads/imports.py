@@ -39,7 +39,8 @@ from ops.web.actions.imports import (
     requestable_faculties,
 )
 from ops.web.actions.new_faculties import UnknownFaculties
-from ops.web.actions.uploads import Uploads
+from ops.web.actions.permissions import may_request_rooms
+from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
@@ -127,6 +128,9 @@ class _ImportPages:
 
     async def handle_upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
+        person = current_user(request)
+        if person is None or not may_request_rooms(person):
+            raise HTTPException(403)
         faculties = self._config.faculty_names()
         fields, translate = await read_form(request, accepts_file=True), translations_for(request)
         file = await self.chooser.read_uploaded_file(request, fields)
@@ -178,9 +182,12 @@ class _ImportPages:
         return await self._start_preview(request, job)
 
     async def _start_preview(self, request: Request, job: ImportJob) -> Response:
-        if job.parsed_file.requests and not job.parsed_file.problems:
+        parsed_file = job.parsed_file
+        row_count = len(parsed_file.requests) + len(parsed_file.left_out) + len(parsed_file.problems)
+        memory_bytes = estimate_parsed_bytes(job.file.data if job.file else b"", row_count)
+        if parsed_file.requests and not parsed_file.problems:
             await self._refresh_preview(job, current_user(request))
-        return RedirectResponse(f"{PATH}/{self._uploads.store(job)}", 303)
+        return RedirectResponse(f"{PATH}/{self._uploads.store(job, memory_bytes)}", 303)
 
     async def add_faculties(self, request: Request) -> Response:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
