@@ -98,6 +98,27 @@ def test_operator_removes_a_person_with_the_token_that_they_created(site, browse
     assert olga.count("#sign-in") == 1
 
 
+def test_removal_ends_the_sessions_of_a_name_in_any_case_and_points_to_similar_names(browse, check_look):
+    operator, sessions = browse("/sistema/accesos"), []
+    for name in ("Inés Peña", "inés  peña", "Ines Pena", "Iván Mora"):
+        operator.fill("#nombre", name)
+        operator.check("[value=lector]")
+        operator.click("Crear un enlace")
+        sessions.append(browse("/entrar", signed_in=False))
+        sessions[-1].sign_in(operator.value("#enlace"))
+
+    operator.click("Inés Peña")
+    check_look(operator, "access-similar-names")
+    operator.click("Retirar el acceso a Inés Peña")
+    assert [session.get("/sesion").status == 204 for session in sessions] == [False, False, True, True]
+    assert operator.texts("#similar a") == ["Ines Pena"]
+    operator.click("Ines Pena")
+    operator.click("Retirar el acceso a Ines Pena")
+    operator.goto("/sistema/accesos")
+    operator.click("Revocar: Iván Mora")
+    assert operator.count("#links") == 0
+
+
 def test_start_page_leads_to_the_form_that_dismisses_a_denied_request(browse, check_look):
     page = browse("/hoy")
     page.click("Descartar")

@@ -1,4 +1,7 @@
-"""Check the account name of a requester's link or token. Bookings belong to the name, so a misspelling loses them."""
+"""Check and compare the names that operators type for links and tokens.
+
+A misspelled name loses a requester's bookings, and keeps its session when the person is removed.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +32,18 @@ def find_similar_account(name: str, known_names: Iterable[str]) -> str | None:
     owners_by_key = {_user_key(owner): owner for owner in sorted(owners)}
     matches = get_close_matches(_user_key(name), owners_by_key, n=1, cutoff=_SIMILARITY_MIN)
     return owners_by_key[matches[0]] if matches else None
+
+
+def is_same_person(name: str, other: str) -> bool:
+    """Return whether two names differ only in case and spacing. Accents count: Peña and Pena may be two people."""
+    return name.lower().split() == other.lower().split()
+
+
+def find_other_spellings(name: str, known_names: Iterable[str]) -> list[str]:
+    """Return the known names that resemble `name`, but that `is_same_person` tells apart from it."""
+    others = sorted({known for known in known_names if not is_same_person(known, name)})
+    key = _user_key(name)
+    return [other for other in others if get_close_matches(key, [_user_key(other)], cutoff=_SIMILARITY_MIN)]
 
 
 def _user_key(account: str) -> str:

@@ -24,7 +24,7 @@ from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, Grant
 from ops.text.translations import Translations
-from ops.web.actions.account_names import find_similar_account, is_account_name
+from ops.web.actions.account_names import find_other_spellings, find_similar_account, is_account_name, is_same_person
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
@@ -107,8 +107,10 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             return render_access_page(request)
         grants = get_site_context(request).people.grants.list_valid_grants()
         own = [grant for grant in grants if _is_link_of_person(grant, name)]
-        created = [grant for grant in grants if grant.creator == name and grant not in own]
-        values = {"whose": name, "own": own, "created": created, "has_acted": name in known_people(history)}
+        created = [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own]
+        similar_names = find_other_spellings(name, [grant.name for grant in grants if grant.kind == LINK])
+        has_acted = any(is_same_person(known, name) for known in known_people(history))
+        values = {"whose": name, "own": own, "created": created, "has_acted": has_acted, "similar_names": similar_names}
         return render_access_page(request, 200, "rooms/access_person.html", **values)
 
     def create_or_revoke_links(request: Request, form: FormData) -> Response:
@@ -209,7 +211,7 @@ def _revoke_selected_grants(request: Request, is_selected: Callable[[Grant], boo
 
 
 def _is_link_of_person(grant: Grant, name: str) -> bool:
-    return grant.kind == LINK and grant.name == name
+    return grant.kind == LINK and is_same_person(grant.name, name)
 
 
 def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant]:
