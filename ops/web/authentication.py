@@ -246,7 +246,7 @@ class UserSessions:
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed = self._principals_by_proxy_user.get(normalize_nfc(name), ())
+        listed = self._principals_by_proxy_user.get(_proxy_user_key(name), ())
         roles = [identity for identity in self.local_principals() if identity in listed]
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
             keys = {owner: self._allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
@@ -349,10 +349,16 @@ class UserSessions:
         return tuple(sorted(owners, key=lambda identity: (ROLES.index(identity.kind), identity.name)))
 
 
+def _proxy_user_key(name: str) -> str:
+    """Return the key of a user in `[web.people]`. Providers keep an address's capitals, which mean nothing."""
+    # Other names are compared exactly: a password file may have both `Ana` and `ana`.
+    return name.lower() if "@" in name and name.isascii() else normalize_nfc(name)
+
+
 def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
     for name, identities in people.items():
         try:
-            yield normalize_nfc(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
+            yield _proxy_user_key(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
         except ValueError as error:
             raise ConfigError(f"web.people.{name}", str(error)) from None
 

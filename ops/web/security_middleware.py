@@ -1,9 +1,11 @@
-"""Security middleware: host name and cross-site request checks, security headers and a body size limit."""
+"""Security middleware: host name and cross-site request checks, security headers and size limits."""
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from ipaddress import ip_address
 from typing import Final
 from urllib.parse import urlsplit
@@ -19,6 +21,10 @@ HOSTS: Final = ("localhost",)
 
 API_PATH: Final = "/api"
 BODY_BYTES_MAX: Final = 16_000_000
+RESPONSE_HEADER_BYTES_MAX: Final = 64_000
+"""Below the proxy's buffer of 64 KiB. A proxy takes larger headers for a failure, and moves all users elsewhere."""
+
+_DISCARD_WITHIN_S: Final = 10
 _IP_HOST: Final = re.compile(r"(?:(?P<ipv4>[0-9.]+)|\[(?P<ipv6>[0-9a-f]*:[0-9a-f:.]+)\])(?::(?P<port>[0-9]{1,5}))?")
 _PORT_MAX: Final = 65_535
 _SAFE_METHODS: Final = ("GET", "HEAD", "OPTIONS")
@@ -77,6 +83,9 @@ class _SecurityMiddleware:
             await self._app(scope, receive, send)
             return
 
+        if scope["type"] == "http" and is_from_proxy(scope):
+            receive, send = _discard_unread_body(receive, send)
+
         async def send_with_security_headers(message: Message) -> None:
             # After a 304, the client keeps the headers of its cached response.
             if message["type"] in ("http.response.start", "websocket.http.response.start") and message["status"] != 304:
@@ -93,7 +102,48 @@ class _SecurityMiddleware:
         elif scope["type"] == "websocket":
             await self._app(scope, receive, send)
         else:
-            await self._app(scope, limit_body_size(receive, BODY_BYTES_MAX), send_with_security_headers)
+            send_bounded = _limit_header_size(scope, receive, send_with_security_headers)
+            await self._app(scope, limit_body_size(receive, BODY_BYTES_MAX), send_bounded)
+
+
+def _discard_unread_body(receive: Receive, send: Send) -> tuple[Receive, Send]:
+    """Wrap `receive` and `send` so that a refusal waits for the end of the request's body.
+
+    If the connection closed earlier, the proxy would report a failure, and move all users to another machine.
+    """
+    has_more_body = True
+
+    async def receive_tracked() -> Message:
+        nonlocal has_more_body
+        message = await receive()
+        has_more_body = message.get("more_body", False)
+        return message
+
+    async def send_after_body(message: Message) -> None:
+        if message["type"] == "http.response.start" and message["status"] >= 300:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_DISCARD_WITHIN_S):
+                    while has_more_body:
+                        await receive_tracked()
+        await send(message)
+
+    return receive_tracked, send_after_body
+
+
+def _limit_header_size(scope: Scope, receive: Receive, send: Send) -> Send:
+    """Wrap an ASGI `send` so that a 414 replaces a response with oversized headers, such as a long redirect."""
+    is_replaced = False
+
+    async def send_bounded(message: Message) -> None:
+        nonlocal is_replaced
+        header_bytes = sum(len(name) + len(value) for name, value in message.get("headers", ()))
+        if header_bytes > RESPONSE_HEADER_BYTES_MAX:
+            is_replaced = True
+            await PlainTextResponse("the address is too long; go back and shorten it", 414)(scope, receive, send)
+        elif not is_replaced:
+            await send(message)
+
+    return send_bounded
 
 
 def with_proxy_scheme(app: ASGIApp) -> ASGIApp:

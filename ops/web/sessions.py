@@ -20,7 +20,7 @@ from ops.cluster.sign_in_codes import hash_sign_in_code
 from ops.text.translations import LANGUAGES, get_translations, negotiate_language
 from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
 from ops.web.forms import read_form
-from ops.web.security_middleware import is_from_proxy
+from ops.web.security_middleware import RESPONSE_HEADER_BYTES_MAX, is_from_proxy
 
 SIGN_IN: Final = "/entrar"
 SIGN_OUT: Final = "/salir"
@@ -44,6 +44,8 @@ LANGUAGE: Final = "/idioma"
 _LANGUAGE_COOKIE: Final = "aulario-language"
 _DAY_S: Final = 24 * 3600
 _YEAR_S: Final = 365 * _DAY_S
+_REDIRECT_BYTES_MAX: Final = RESPONSE_HEADER_BYTES_MAX - 2_000
+"""Leaves room for the cookie. A sign-in link is used up even if its response is refused."""
 
 Page = Callable[..., Response]
 
@@ -203,7 +205,9 @@ async def check_session(_request: Request) -> Response:
 async def set_language_cookie(request: Request) -> Response:
     form = await read_form(request)
     response = RedirectResponse(_safe_redirect_target(str(form.get("to", "/"))), 303)
-    set_cookie(request, response, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
+    language = str(form.get("language", ""))
+    if language in LANGUAGES:
+        set_cookie(request, response, _LANGUAGE_COOKIE, language, _YEAR_S)
     return response
 
 
@@ -233,4 +237,5 @@ def path_and_query(url: URL) -> str:
 
 def _safe_redirect_target(path: str) -> str:
     """Return `path` if it is a local redirect target, or else `/`. `//host` and `/\\host` would leave this site."""
-    return path if path.startswith("/") and path[1:2] not in ("/", "\\") and path.isprintable() else "/"
+    is_local = path.startswith("/") and path[1:2] not in ("/", "\\") and path.isprintable()
+    return path if is_local and len(quote(path, safe="/%&=")) <= _REDIRECT_BYTES_MAX else "/"

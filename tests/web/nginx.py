@@ -44,7 +44,7 @@ server {
     absolute_redirect off;
     location = /oauth2/auth {
         if ($cookie_known = "") { return 401; }
-        add_header X-Auth-Request-User $cookie_name always;
+        add_header X-Auth-Request-Email $cookie_name always;
         return 202;
     }
     location = /oauth2/start { return 302 /oauth2/ask; }
@@ -67,24 +67,28 @@ class Addresses(NamedTuple):
 
     @property
     def mapped(self) -> str:
-        """The Chromium option that resolves the host name and default ports to this nginx."""
+        """The Chromium option that resolves the host name and default ports to this nginx, and no other name."""
         rules = (
             f"MAP {HOST}:{default_port} 127.0.0.1:{port}"
             for default_port, port in ((443, self.service), (80, self.plain))
         )
-        return f"--host-resolver-rules={','.join([*rules, f'MAP {HOST} 127.0.0.1'])}"
+        others = [f"MAP {HOST} 127.0.0.1", "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1"]
+        return f"--host-resolver-rules={','.join([*rules, *others])}"
 
 
 @contextmanager
-def nginx(directory: Path) -> Iterator[Addresses]:
-    """Run nginx as a proxy for `directory/web.sock`. It runs as nobody if the tests run as root."""
+def nginx(directory: Path, sign_in_port: int | None = None) -> Iterator[Addresses]:
+    """Run nginx as a proxy for `directory/web.sock`. It runs as nobody if the tests run as root.
+
+    Without `sign_in_port`, it uses the fake sign-in service.
+    """
     create_certificate(directory / "rooms", HOST)
     (directory / "rooms.htpasswd").write_bytes(PASSWORDS)
     base = find_free_base_port(4)
     ports, sign_in = Addresses(base, base + 1, base + 2), base + 3
     listens = f"listen 127.0.0.1:{ports.service} ssl; listen 127.0.0.1:{ports.plain};"
     paths = {"/srv/aulario-web/": f"{directory}/", "/etc/nginx/": f"{directory}/"}
-    service = {"listen 443 ssl;": listens, "127.0.0.1:4180": f"127.0.0.1:{sign_in}"}
+    service = {"listen 443 ssl;": listens, "127.0.0.1:4180": f"127.0.0.1:{sign_in_port or sign_in}"}
     passwords = {"listen 443 ssl;": f"listen 127.0.0.1:{ports.passwords} ssl;"}
     servers = [
         SIGN_IN_SERVICE % sign_in,

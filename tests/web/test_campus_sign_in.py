@@ -8,9 +8,11 @@ from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from http.client import HTTPResponse, HTTPSConnection
+from http.cookies import SimpleCookie
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
+from urllib.parse import urlencode
 
 import pytest
 from playwright.sync_api import Browser, Error, Page, expect
@@ -96,10 +98,12 @@ def visitor(mapped_browser: Browser) -> Iterator[Browser]:
         context.close()
 
 
-def get(port: int, path: str, headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
-    """Send a request to a proxy without a browser, and return the response and its body."""
+def get(port: int, path: str, headers: dict[str, str], form: str | None = None) -> tuple[HTTPResponse, bytes]:
+    """Send a request to a proxy without a browser, and return the response and its body. A `form` is posted."""
+    if form is not None:
+        headers = {"Origin": f"https://{HOST}", "Content-Type": "application/x-www-form-urlencoded", **headers}
     with closing(HTTPSConnection("127.0.0.1", port, context=ssl._create_unverified_context())) as connection:
-        connection.request("GET", path, headers={"Host": HOST, **headers})
+        connection.request("GET" if form is None else "POST", path, form, {"Host": HOST, **headers})
         response = connection.getresponse()
         return response, response.read()
 
@@ -237,11 +241,44 @@ def test_proxy_allows_uploads_and_urls_up_to_the_web_servers_limits(visitor: Bro
     assert (status, "Too much data" in heading) == (413, True)
 
 
+@pytest.mark.parametrize(
+    ("fields", "location", "cookie"),
+    [
+        ({"language": "x" * 70_000, "to": "/horario"}, "/horario", None),
+        ({"language": "en", "to": "/horario?" + "é" * 12_000}, "/", "en"),
+        ({"language": "en", "to": "/horario?" + "x" * 40_000}, "/horario?" + "x" * 40_000, "en"),
+    ],
+    ids=["unknown language", "overlong address", "long address"],
+)
+def test_response_to_the_public_language_form_fits_the_proxys_buffer(
+    proxy: Addresses, fields, location, cookie
+) -> None:
+    for port in (proxy.service, proxy.passwords):
+        response, _ = get(port, "/horario/idioma", {}, urlencode(fields))
+        assert (response.status, response.headers["Location"]) == (303, location)
+        cookies = SimpleCookie("; ".join(response.headers.get_all("Set-Cookie", [])))
+        assert getattr(cookies.get("aulario-language"), "value", None) == cookie
+
+
+def test_redirect_that_exceeds_the_proxys_buffer_is_refused(proxy: Addresses) -> None:
+    """The redirect to the sign-in page quotes the address, which triples its length."""
+    response, body = get(proxy.service, "/aulas?" + "=" * 30_000, {"Cookie": "known=yes"})
+    assert (response.status, body) == (414, b"the address is too long; go back and shorten it")
+
+
+def test_large_form_that_is_refused_unread_is_no_failure_for_the_proxy(proxy: Addresses) -> None:
+    for path, status in (("/pedir/lista", 403), ("/horario/idioma", 413), ("/api/rooms", 405)):
+        response, _ = get(proxy.service, path, {"Cookie": "known=yes; name=eva"}, "x" * 15_000_000)
+        assert response.status == status
+
+
 def test_configured_users_get_their_principals_and_other_users_get_none(directory: Path) -> None:
     people = UserSessions(config_in_force(directory), directory)
     luis = people.user_for_proxy_name("luis@example.edu")
     assert (luis.may_act_as(faculty(1)), luis.may_act_as(faculty(2))) == (True, False)
     assert people.user_for_proxy_name("eva@example.edu").speaks_as == ()
+    assert people.user_for_proxy_name("Luis@Example.edu").speaks_as == luis.speaks_as
+    assert people.user_for_proxy_name("José").speaks_as == ()  # another account in a password file
 
 
 @pytest.mark.parametrize(
