@@ -8,7 +8,7 @@ from itertools import count, cycle
 from pathlib import Path
 from typing import NamedTuple
 
-from ops.cluster.status_machines import connected_processes
+from ops.cluster.status_polling import connected_processes
 from tests.links.campus import SERVERS, Traffic
 from tests.links.machines import Machines, replacement_of
 from tests.process.running_cluster import WITHIN_S, wait_for
