@@ -421,7 +421,11 @@ def _parse_term_dates(value: object) -> dict[str, TermDatesConfig]:
 
 def _parse_web(value: object, root: Path) -> WebConfig:
     values = validate_table(value, "web.", WEB)
-    return WebConfig(**values | ({"socket": root / values["socket"]} if "socket" in values else {}))
+    if ("certificate" in values) != ("key" in values):
+        raise ConfigError("web.key" if "key" in values else "web.certificate", "set both web.certificate and web.key")
+    for name in values.keys() & {"socket", "certificate", "key"}:
+        values[name] = root / values[name]
+    return WebConfig(**values)
 
 
 def _merge_timing(layers: list[_ConfigLayer]) -> TimingConfig:

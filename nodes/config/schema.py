@@ -7,6 +7,7 @@ tests.docs.configuration_page`).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import date
 from typing import Any, NamedTuple
@@ -168,6 +169,12 @@ def _check_hosts(value: object) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(host, str) and host and "/" not in host for host in value):
         raise ValueError('must be a list of names such as ["rooms.example.edu"]')
     return tuple(value)
+
+
+def _check_host_name(value: object) -> str:
+    if not isinstance(value, str) or not re.fullmatch(r"[A-Za-z0-9._-]+", value):
+        raise ValueError('must be a host name without a scheme or port, such as "rooms.example.edu"')
+    return value
 
 
 def _check_nats_urls(value: object) -> tuple[str, ...]:
@@ -367,8 +374,9 @@ SERVER: Mapping[str, ConfigKey] = {
         "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
         "waits for that interface",
     ),
-    "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API, on 127.0.0.1"),
+    "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API"),
     "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` for that interface"),
+    "web_host": ConfigKey(_check_host_name, "host name", "that interface's name in `web.certificate` and in links"),
 }
 WITNESS: Mapping[str, ConfigKey] = {
     "endpoint": _zmq_endpoint_key("receives requests from the servers"),
@@ -418,6 +426,8 @@ WEB: Mapping[str, ConfigKey] = {
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
     ),
+    "certificate": ConfigKey(_check_path, _PATH, "the certificate for HTTPS, followed by those of its issuers (PEM)"),
+    "key": ConfigKey(_check_path, _PATH, "its unencrypted private key (PEM)"),
 }
 ENGINE: Mapping[str, ConfigKey] = {
     "urls": ConfigKey(

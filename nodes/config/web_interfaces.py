@@ -20,6 +20,7 @@ class WebInterfaceConfig(NamedTuple):
     port          the port of its pages and API
     socket        the Unix socket for the proxy, if there is one
     is_required   whether the configuration sets `web_http`; otherwise the cluster may run without this interface
+    https_host    the name under which browsers reach it over HTTPS, if they do
     """
 
     name: str
@@ -27,11 +28,17 @@ class WebInterfaceConfig(NamedTuple):
     port: int
     socket: Path | None
     is_required: bool
+    https_host: str | None = None
 
     @property
     def url(self) -> str:
         """The base URL of its pages, on its own machine."""
         return f"http://{HOST}:{self.port}"
+
+    @property
+    def browser_url(self) -> str:
+        """The base URL for links, which works on other machines if there is a certificate."""
+        return self.url if self.https_host is None else f"https://{self.https_host}:{self.port}"
 
 
 def web_interface(config: ClusterConfig, server: ServerConfig) -> WebInterfaceConfig:
@@ -42,12 +49,15 @@ def web_interface(config: ClusterConfig, server: ServerConfig) -> WebInterfaceCo
         # The third and later servers take the ports just below the pages' port.
         status_port = pages_port - 1 - _PORTS_PER_SERVER * (len(config.servers) - SERVERS_MIN)
     host, _ = http_address(server.http)
+    https_host = server.web_host or http_address(server.requests)[0]
+    has_https = config.web.certificate is not None and https_host not in (HOST, "localhost")
     return WebInterfaceConfig(
         name=server.name,
         http=server.web_http or f"http://{host}:{status_port}",
         port=server.web_port or pages_port,
         socket=server.web_socket or config.web.socket,
         is_required=server.web_http is not None,
+        https_host=https_host if has_https else None,
     )
 
 

@@ -1,4 +1,4 @@
-"""The `[web]` table of `aulario.toml`, for serving the web UI behind a university's sign-in proxy."""
+"""The `[web]` table of `aulario.toml`: HTTPS, and the university's sign-in proxy."""
 
 from __future__ import annotations
 
@@ -15,9 +15,12 @@ class WebConfig:
     hosts              the host names under which browsers reach the proxy or the web interface
     people             the principals that each signed-in user may act as
     public_timetable   whether /horario is served, without sign-in
+    certificate, key   the PEM files with which the web interface serves HTTPS; both or neither
     """
 
     socket: Path | None = None
     hosts: tuple[str, ...] = ()
     people: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     public_timetable: bool = False
+    certificate: Path | None = None
+    key: Path | None = None

@@ -13,7 +13,8 @@ from typing import Final
 import click
 import msgspec
 
-from nodes.config.cluster import ClusterConfig
+from nodes.config.cluster import ClusterConfig, ConfigError
+from nodes.config.web_interfaces import web_interface
 from nodes.keys.allow_list import PROCESS_KINDS, AllowList
 from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import create_machine_keys, recorded_fingerprints, replace_machine_keys
@@ -25,6 +26,7 @@ from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
 from ops.cluster.status_polling import connected_processes, fetch_cluster_status, fetch_status, process_label
 from ops.config.application_lookup import principal_kinds
+from ops.config.certificate import load_certificate
 from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host
 from ops.config.machines import Machine, find_machine, list_machines
@@ -86,7 +88,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         add_program_ids(contents, machine, program_ids)
         if generation is not None:
             (contents / bundle.GENERATION).write_text(f"{generation}\n", encoding="utf-8")
-        bundle.pack_bundle(contents, bundle_path)
+        bundle.pack_bundle(contents, bundle_path, has_https=config.web.certificate is not None)
 
         for key in new_keys:
             add_to_allow_list(announcement, key)
@@ -96,6 +98,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         bundle.pack_bundle(announcement, keys_path)
     _apply_key_replacement(config, name, new_keys, revoked)
     _list_or_revoke_grants(config, directory, name, compromised=compromised)
+    _warn_of_certificate(config, machine, compromised=compromised)
 
     if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
         echo(f"still allowed; revoke any whose secret was on the old machine: {', '.join(other_owners)}")
@@ -162,6 +165,18 @@ def _list_or_revoke_grants(config: ClusterConfig, directory: Path, name: str, *,
         click.echo(f"created on machine {name}, and still valid unless you repeat this with --compromised:")
     for grant in grants:
         click.echo(f"  {grant.describe()}")
+
+
+def _warn_of_certificate(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
+    """Warn if the new machine needs another certificate. A certificate must not delay the replacement of a server."""
+    if config.web.certificate is None or config.web.key is None or not machine.servers:
+        return
+    if compromised:
+        echo("warning: the old machine has the certificate's key; have it revoked, and renew with a new key", err=True)
+    try:
+        load_certificate(config.web.certificate, config.web.key, web_interface(config, machine.servers[0]).https_host)
+    except ConfigError as error:
+        echo(f"warning: the new web interface cannot start with this machine's certificate: {error}", err=True)
 
 
 def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:

@@ -18,7 +18,8 @@ from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.command import verify_copy
 from ops.backups.web_files import print_restored_grants, read_web_backup, restore_grants
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
-from ops.cluster.machines.options import machine_option
+from ops.cluster.machines.https import config_with_certificate
+from ops.cluster.machines.options import certificate_files, certificate_option, key_option, machine_option
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_file_atomically
 from ops.config.machines import config_with_hosts, list_machines
@@ -35,6 +36,7 @@ from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
 from ops.terminal.options import DIRECTORY, pasteable_command, pasteable_option
 from ops.terminal.output import format_count
 from ops.terminal.time_zone import set_display_zone
+from ops.terminal.wrapping import echo
 
 
 @click.command()
@@ -42,13 +44,23 @@ from ops.terminal.time_zone import set_display_zone
 @click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory. Must not exist.")
 @click.option("--at", type=LOG_POINT, help="Restore only up to this event, or the end of this day, minute or second.")
 @machine_option
-def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str, str]) -> None:
+@certificate_option
+@key_option
+def restore(
+    target: Path,
+    directory: Path,
+    at: LogPoint | None,
+    hosts: dict[str, str],
+    certificate: Path | None,
+    key: Path | None,
+) -> None:
     """Create a new cluster from the backup in TARGET, with every allocation confirmed up to that backup.
 
     The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
     lost, use `aulario replace-machine` instead: the new server copies the log from another one.
 
     Calendar feeds keep their URLs, whereas sign-in links, sessions and API tokens end. All are listed.
+    A backup has no private key, so HTTPS needs --certificate and --key again.
 
     The addresses stay the same, unless --machine gives others. If they belong to several machines, the directory also
     gets a bundle for each; see aulario join. To rehearse on one host, run `aulario up --base-port` in the directory.
@@ -58,6 +70,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
       aulario restore /backups/aulario --dir restored
       aulario restore /backups/aulario --dir restored --at '2026-08-03 14:30'
     """
+    https_files = certificate_files(certificate, key)
     directory = directory.absolute()
     if directory.exists() and any(directory.iterdir()):
         raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
@@ -74,6 +87,12 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
         else call_in_child_process(target / LOG, partial(_resolve_restore_seq, at, target / LOG, complete.seq))
     )
 
+    if https_files:
+        config = config_with_certificate(config, directory, *https_files)
+    elif config.web.certificate is not None:
+        config = replace(config, web=replace(config.web, certificate=None, key=None))
+        remedy = f"to keep it, delete {directory} and restore again with --certificate and --key"
+        echo(f"warning: restoring without HTTPS, because a backup has no private key; {remedy}", err=True)
     directory.mkdir(parents=True, exist_ok=True)
     if config.catalog is not None:
         shutil.copy(target / backup_directory.ROOMS, config.catalog)

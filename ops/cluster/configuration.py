@@ -17,7 +17,7 @@ from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
 from nodes.config.file import has_no_settings, render_toml, unused_profile_warning
 from nodes.config.web_interfaces import web_interfaces
-from ops.cluster.machines.options import machine_option
+from ops.cluster.machines.options import certificate_files, certificate_option, key_option, machine_option
 from ops.cluster.next_step import describe_next_step
 from ops.cluster.status_polling import urls_by_process_name
 from ops.config.application_lookup import initial_principals, listener_access_rules
@@ -38,6 +38,8 @@ from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, p
 @click.command()
 @directory_option
 @machine_option
+@certificate_option
+@key_option
 @click.option(
     "--nats",
     "nats_urls",
@@ -63,6 +65,8 @@ from ops.terminal.output import CSV, JSON, TABLE, format_count, output_option, p
 def init(
     directory: Path,
     hosts: dict[str, str],
+    certificate: Path | None,
+    key: Path | None,
     nats_urls: tuple[str, ...],
     nats_credentials: Path | None,
     servers: int | None,
@@ -92,6 +96,9 @@ def init(
     """
     if (nats_urls and not hosts) or (nats_credentials and not nats_urls):
         raise click.UsageError("--nats requires --machine, and --nats-credentials requires --nats")
+    https_files = certificate_files(certificate, key)
+    if https_files and not hosts:
+        raise click.UsageError("--certificate requires --machine; otherwise set web.certificate in aulario.toml")
     options: dict[str, Any] = {
         "servers": servers,
         "base_port": base_port,
@@ -105,7 +112,7 @@ def init(
         if only is not None or systemd:
             raise click.UsageError("--only and --systemd cannot be used with --machine; pass --systemd to aulario join")
         is_default = click.get_current_context().get_parameter_source("directory") is ParameterSource.DEFAULT
-        create_bundles(Path() if is_default else directory, hosts, nats_urls, nats_credentials, **options)
+        create_bundles(Path() if is_default else directory, hosts, nats_urls, nats_credentials, https_files, **options)
         return
 
     cluster_flag = pasteable_option("--dir", directory)
@@ -288,6 +295,8 @@ def _port_rows(config: ClusterConfig) -> Iterator[dict[str, object]]:
         yield _port_row(process, "http", endpoint, "aulario status, Prometheus")
     for interface in web_interfaces(config):
         yield _port_row(f"web-{interface.name}", "http", interface.http, "aulario status, Prometheus")
+        if interface.https_host is not None:
+            yield _port_row(f"web-{interface.name}", "https", interface.browser_url, "browsers, API clients")
 
 
 def _port_row(process: str, use: str, endpoint: str, callers: str) -> dict[str, object]:

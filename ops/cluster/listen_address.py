@@ -50,10 +50,10 @@ def open_listeners(server: str, address: IpAddress | None, port: int) -> Iterato
     address = address or LOOPBACK
     addresses = [address] if address == LOOPBACK or address.is_unspecified else [LOOPBACK, address]
     with ExitStack() as stack:
-        yield [stack.enter_context(_open_listener(server, ip, port)) for ip in addresses]
+        yield [stack.enter_context(open_listener(server, ip, port)) for ip in addresses]
 
 
-def _open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
+def open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
     is_ipv6 = isinstance(address, IPv6Address)
     try:
         listener = socket.create_server(

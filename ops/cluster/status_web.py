@@ -23,6 +23,7 @@ _FIELDS: Final = (
     "configuration_digests",
     "key_digests",
     "disk",
+    "certificate",
 )
 
 

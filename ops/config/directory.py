@@ -6,6 +6,7 @@ D/machine             this machine's name, if `join` created the directory (ops.
 D/restored-from       the id of the cluster whose backup was restored, if any
 D/server-a …          data directories (nodes.replication.datadir)
 D/keys                keys and the allow-list (nodes.keys.public_keys)
+D/tls                 the certificate and key for HTTPS, from `--certificate` and `--key`
 D/logs/NAME.log       each process's log
 D/run/cluster.toml    the effective configuration, including the options of `up`
 D/run/processes.json  the processes that `up` started

@@ -24,5 +24,5 @@ def web_port(config: ClusterConfig) -> int:
 
 
 def web_base_url(config: ClusterConfig) -> str:
-    """Return the base URL of this machine's web interface."""
-    return local_web_interface(config).url
+    """Return the base URL for links to this machine's web interface."""
+    return local_web_interface(config).browser_url

@@ -35,7 +35,7 @@ from ops.config.directory import (
 )
 from ops.config.machines import machine_of_directory
 from ops.config.sample_faculties import is_sample_faculty
-from ops.config.web_address import web_base_url
+from ops.config.web_address import local_web_interface
 from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
 from ops.rooms.options.import_files import load_faculty_names, room_list_options
@@ -82,7 +82,7 @@ METRICS = "metrics"
 @listen_option("--metrics-listen", "Serve all metrics on this IP address for another Prometheus; see aulario metrics.")
 @click.option("--engine", is_flag=True, help="Keep the log in a local NATS server instead of using a witness.")
 @click.option("--no-web", is_flag=True, help="Do not start the web interface.")
-@listen_option("--web-listen", "Let the web interface also listen on this IP address, unencrypted; 0.0.0.0 means all.")
+@listen_option("--web-listen", "Let the web interface also listen on this IP address; see aulario web --help.")
 @click.option("--chat/--no-chat", default=None, help="Also run the group messenger; see aulario chat.")
 @click.option("--guests", is_flag=True, help="With --chat: create four sample users.")
 @click.option(
@@ -318,7 +318,7 @@ def _await_chat_status(
     from ops.chat.launcher import initialize_chat
 
     status = initialize_chat(cluster, directory, guests=guests)
-    if not guests and _would_leak_sign_in_links(web_address) and "links" in status:
+    if not guests and _would_leak_sign_in_links(cluster.config, web_address) and "links" in status:
         return {**status, "links": {}}  # the links belong to guests of an earlier run
     return status
 
@@ -356,9 +356,10 @@ def start_metrics_gateway(cluster: RunningCluster, directory: Path, address: IpA
     cluster.supervisor.start_auxiliary(METRICS, [METRICS, "--dir", str(directory.absolute()), *options])
 
 
-def _would_leak_sign_in_links(web_address: IpAddress | None) -> bool:
+def _would_leak_sign_in_links(config: ClusterConfig, web_address: IpAddress | None) -> bool:
     """Return whether a printed sign-in link could reach a log whose readers can use it from another machine."""
-    return is_exposed(web_address) and not sys.stdout.isatty()
+    has_https = local_web_interface(config).https_host is not None
+    return (has_https or is_exposed(web_address)) and not sys.stdout.isatty()
 
 
 def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | None) -> None:
@@ -366,21 +367,21 @@ def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | Non
 
     If it exits first, the cluster keeps running and `supervise` reports the reason.
     """
-    supervisor, url = cluster.supervisor, web_base_url(cluster.config)
-    if is_exposed(address):
+    supervisor, interface = cluster.supervisor, local_web_interface(cluster.config)
+    if is_exposed(address) and cluster.config.web.certificate is None:
         warn(exposed_web_warning(cluster.config, address))
     options = [] if address is None else ["--listen", str(address)]
     try:
         supervisor.start_auxiliary(WEB, [WEB, "--dir", str(directory.absolute()), *options])
         deadline_s = time.monotonic() + READY_WITHIN_S
-        while (fetch_status(url) or {}).get("pid") != supervisor.pids()[WEB]:
+        while (fetch_status(interface.url) or {}).get("pid") != supervisor.pids()[WEB]:
             if not supervisor.is_process_running(WEB):
                 return
             if time.monotonic() > deadline_s:
-                raise TimeoutError(f"{url} does not answer yet")
+                raise TimeoutError(f"{interface.url} does not answer yet")
             time.sleep(READY_POLL_S)
-        if is_stdout_systemd_journal() or _would_leak_sign_in_links(address):
-            cluster.ready[WEB] = {"url": f"{url}/entrar"}
+        if is_stdout_systemd_journal() or _would_leak_sign_in_links(cluster.config, address):
+            cluster.ready[WEB] = {"url": f"{interface.browser_url}/entrar"}
             warn(f"`{sign_in_link_command(directory.absolute())}` prints a sign-in link")
         else:
             cluster.ready[WEB] = {"url": create_sign_in_link(directory.absolute(), cluster.config)}

@@ -58,14 +58,14 @@ def exposed_web_warning(config: ClusterConfig, address: IpAddress | None) -> str
     """Return the warning for a web interface that other machines may reach."""
     return (
         f"warning: the web interface listens on {format_host_and_port(address, web_port(config))} without encryption. "
-        "Anyone who can watch that network can steal a session and act as its user. Use a trusted network or an HTTPS "
-        "proxy; in a container, publish the port only on 127.0.0.1"
+        "Anyone who can watch that network can steal a session and act as its user. Use a trusted network or "
+        "HTTPS; in a container, publish the port only on 127.0.0.1"
     )
 
 
 @click.group(invoke_without_command=True)
 @directory_option
-@listen_option("--listen", "Also listen on this IP address, unencrypted; 0.0.0.0 means all (default: only 127.0.0.1).")
+@listen_option("--listen", "Also listen on this IP address, unencrypted without a certificate; 0.0.0.0 means all.")
 @click.option("--server", metavar="NAME", help="Use this server's web settings and key (default: the server here).")
 @parent_option
 @click.pass_context
@@ -74,7 +74,8 @@ def web(
 ) -> None:
     """Serve a cluster's web interface until Ctrl-C, by default only to browsers on this machine.
 
-    `aulario up` starts it automatically. The pages show data from the logs of the servers on this machine.
+    `aulario up` starts it automatically. The pages show data from the logs of the servers on this machine. With a
+    certificate in aulario.toml, it also serves HTTPS, on this machine's address or that of --listen.
 
     \b
     Examples:
@@ -89,18 +90,25 @@ def web(
     interface = local_web_interface(config, server)
     os.nice(NICENESS)
     from nodes.process.parent_death import die_with_parent
+    from ops.web.https import open_https_listener
     from ops.web.process import serve
 
-    with open_listeners("the web server", listen, interface.port) as listeners:
-        if is_exposed(listen):
+    http_address = listen if config.web.certificate is None else None
+    with (
+        open_listeners("the web server", http_address, interface.port) as listeners,
+        open_https_listener(config, interface, listen) as https,
+    ):
+        if is_exposed(http_address):
             echo(exposed_web_warning(config, listen), err=True)
         if parent is not None:  # `up` prints the address itself
             die_with_parent(parent)
         elif sys.stdout.isatty():
-            click.echo(f"rooms: {interface.url}/entrar#{create_sign_in_code(directory, '')}")
+            click.echo(f"rooms: {interface.browser_url}/entrar#{create_sign_in_code(directory, '')}")
         else:  # keep sign-in links out of log files
-            click.echo(f"rooms: {interface.url}/entrar; `{sign_in_link_command(directory)}` prints a sign-in link")
-        serve(directory, config, listeners, interface)
+            click.echo(
+                f"rooms: {interface.browser_url}/entrar; `{sign_in_link_command(directory)}` prints a sign-in link"
+            )
+        serve(directory, config, listeners, interface, https)
 
 
 @web.command()
@@ -206,8 +214,8 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     click.echo(f"Created feed {feed.id} for {kind} {printable_text(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or web_base_url(config)}{path}")
     warn_if_not_replicated(is_shared, "the feed works")
-    if _proxy_url(config) is None:
-        click.echo("The URL works only on this machine, because aulario.toml configures no proxy ([web]).", err=True)
+    if _proxy_url(config) is None and local_web_interface(config).https_host is None:
+        click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
     if not terms:
         echo("warning: the feed is empty until an open term has dates; see `aulario term dates`", err=True)
     warn_if_zone_is_unknown()

@@ -23,6 +23,7 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
+from ops.web.https import ReloadingCertificate
 from ops.web.live.log_follower import LogFollower
 
 PATTERN: Final = "web"
@@ -30,13 +31,17 @@ PATTERN: Final = "web"
 
 @contextmanager
 def serve_monitoring_endpoints(
-    config: ClusterConfig, directory: Path, interface: WebInterfaceConfig, follower: LogFollower
+    config: ClusterConfig,
+    directory: Path,
+    interface: WebInterfaceConfig,
+    follower: LogFollower,
+    certificate: ReloadingCertificate | None = None,
 ) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
-            status=partial(_build_status, config, directory, interface, follower),
+            status=partial(_build_status, config, directory, interface, follower, certificate),
             registry=build_registry(_WebMetrics(config, follower)),
             ready=lambda: follower.why_not_ready() is None,
         )
@@ -52,7 +57,11 @@ def serve_monitoring_endpoints(
 
 
 def _build_status(
-    config: ClusterConfig, directory: Path, interface: WebInterfaceConfig, follower: LogFollower
+    config: ClusterConfig,
+    directory: Path,
+    interface: WebInterfaceConfig,
+    follower: LogFollower,
+    certificate: ReloadingCertificate | None,
 ) -> dict[str, Any]:
     client, reason = follower.primary.client, follower.why_not_ready()
     status = {
@@ -66,6 +75,7 @@ def _build_status(
         "waits_for": reason,
         "seq": follower.history.seq,
         "disk": disk_status(directory),
+        "certificate": certificate.status() if certificate else None,
     }
     if client is None:
         return status | {"key": None, "follows": None, "reaches": [], "recent_latencies_us": []}

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import os
 import shlex
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import click
@@ -20,6 +22,7 @@ from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster_directory
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
+from ops.web.https import HttpsListener
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
 from ops.web.live_updates import LiveUpdateHub
@@ -46,11 +49,26 @@ MESSAGE_BYTES_MAX = 32 << 10
 
 
 class _WebServer(uvicorn.Server):
-    """A uvicorn server that shuts down promptly even while pages are connected."""
+    """A uvicorn server that adds an HTTPS listener, and shuts down promptly even while pages are connected."""
 
-    def __init__(self, config: uvicorn.Config, hub: LiveUpdateHub) -> None:
+    def __init__(self, config: uvicorn.Config, hub: LiveUpdateHub, https: HttpsListener | None = None) -> None:
         super().__init__(config)
         self._live_update_hub = hub
+        self._https = https
+
+    async def startup(self, sockets: list[socket.socket] | None = None) -> None:
+        await super().startup(sockets)
+        if self._https is None or not self.started:
+            return
+        # uvicorn itself encrypts either all of its sockets or none.
+        protocol: Callable[..., asyncio.Protocol] = self.config.http_protocol_class
+        server = await asyncio.get_running_loop().create_server(
+            partial(protocol, config=self.config, server_state=self.server_state, app_state=self.lifespan.state),
+            sock=self._https.socket,
+            ssl=self._https.certificate.context,
+            backlog=self.config.backlog,
+        )
+        self.servers.append(server)
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         self._live_update_hub.close()
@@ -105,14 +123,20 @@ def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -
 
 
 def serve(
-    directory: Path, config: ClusterConfig, listeners: list[socket.socket], interface: WebInterfaceConfig
+    directory: Path,
+    config: ClusterConfig,
+    listeners: list[socket.socket],
+    interface: WebInterfaceConfig,
+    https: HttpsListener | None = None,
 ) -> None:
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     follower = LogFollower(config, interface.name)
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))
-    app, hub = build_asgi_app(_build_apps(directory, config, follower), people, config.web.hosts)
+    certificate = https.certificate if https else None
+    hosts = [*config.web.hosts, *(certificate.names if certificate else ())]
+    app, hub = build_asgi_app(_build_apps(directory, config, follower), people, hosts)
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower, lambda: has_peers and config.logged.is_active)
@@ -134,6 +158,6 @@ def serve(
         timeout_graceful_shutdown=GRACE_S,
         timeout_keep_alive=KEEP_ALIVE_S,
     )
-    server = _WebServer(settings, hub)
-    with serve_monitoring_endpoints(config, directory, interface, follower), suppress(KeyboardInterrupt):
+    server = _WebServer(settings, hub, https)
+    with serve_monitoring_endpoints(config, directory, interface, follower, certificate), suppress(KeyboardInterrupt):
         server.run(listeners)

@@ -22,7 +22,12 @@ DEFAULT: Final = load(None, {}, {}, root=ROOT)
 TIMING_RANGE: Final = schema.TIMING["grace_ms"].values
 """The range of all timing values, which the page states once above their table."""
 
-_WEB_DEFAULTS: Final = {"web_http": "the host of `http`, port 9681", "web_port": "`9680`", "web_socket": ""}
+_WEB_DEFAULTS: Final = {
+    "web_http": "the host of `http`, port 9681",
+    "web_port": "`9680`",
+    "web_socket": "",
+    "web_host": "the host of `requests`",
+}
 
 
 def rewritten(page: str) -> str:
@@ -99,7 +104,7 @@ def _dates() -> str:
 
 
 def _web() -> str:
-    return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="")
+    return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="", certificate="", key="")
 
 
 def _parts() -> str:

@@ -164,6 +164,7 @@ class ServerConfig:
     web_http: str | None = None
     web_port: int | None = None
     web_socket: Path | None = None
+    web_host: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Causes on one machine or between two: used ports, full disks, missing processes and blocked connections."""
+"""Causes on one machine or between two: used ports, full disks, certificates, missing processes and blocked links."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from ops.config.machines import WITNESS
 
 FREE_PERCENT_MIN: Final = 5
 """The alert DiskFilling uses the same value."""
+
+CERTIFICATE_WARNING_S: Final = 14 * 24 * 3600
 
 
 def find_used_ports(cluster: Observations) -> Iterator[Cause]:
@@ -42,6 +44,21 @@ def find_full_disks(cluster: Observations) -> Iterator[Cause]:
                 "disk_filling", machine=machine, free=disk["free_bytes"] // 10**6, size=disk["bytes"] // 10**6
             )
             yield Cause(problem, machine, [Text("free_space", path=disk["path"])], is_warning=True)
+
+
+def find_certificate_problems(cluster: Observations) -> Iterator[Cause]:
+    """Yield a warning for each web interface whose certificate needs renewal, or whose renewed files are unusable."""
+    for label, process in cluster.processes.items():
+        if not (certificate := process.get("certificate")):
+            continue
+        machine, day = cluster.machine_of[label], certificate["expires"].partition("T")[0]
+        step = [Text("replace_certificate", path=certificate["path"], key_path=certificate["key_path"])]
+        if certificate["error"]:
+            problem = Text("certificate_unusable", process=label, reason=certificate["error"].partition(";")[0])
+            yield Cause(problem, machine, step, is_warning=True)
+        if certificate["expires_in_s"] < CERTIFICATE_WARNING_S:
+            code = "certificate_expired" if certificate["expires_in_s"] < 0 else "certificate_expiring"
+            yield Cause(Text(code, process=label, day=day), machine, step, is_warning=True)
 
 
 def find_missing_processes(cluster: Observations) -> Iterator[Cause]:

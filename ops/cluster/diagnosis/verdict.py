@@ -30,6 +30,7 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_waiting_servers,
     replication_causes.find_waiting_interfaces,
     replication_causes.find_clock_skew,
+    process_causes.find_certificate_problems,
 )
 """Each comes before those that find its symptoms."""
 

@@ -2,7 +2,8 @@
 
 A bundle is the line `aulario-bundle FORMAT SHA256`, followed by a ZIP archive that has this checksum:
 
-    cluster/      files for the cluster's directory: `aulario.toml`, `machine`, and any room list
+    cluster/      files for the cluster's directory: `aulario.toml`, `machine`, any room list, and for a server
+                  any certificate and its key in `tls/`
     keys/         the cluster's public keys, and this machine's secret keys
     programs/ID   the program ids of a faculty that runs on this machine
     log/          after a restore, the backup's events; only in the bundle of the preferred server
@@ -33,10 +34,11 @@ _HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
 _HEADER_BYTES_MAX: Final = 100
 
 
-def pack_bundle(contents: Path, path: Path) -> None:
+def pack_bundle(contents: Path, path: Path, *, has_https: bool = False) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
     # Earlier releases read only format 1. They would ignore a generation, and start a witness that stays empty.
-    bundle_format = 2 if (contents / GENERATION).exists() else 1
+    # They also do not know the settings for HTTPS, which are in the configuration of every machine.
+    bundle_format = 2 if has_https or (contents / GENERATION).exists() else 1
     partial = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
         with (

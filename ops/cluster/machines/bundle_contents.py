@@ -47,6 +47,8 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: Machine, targ
     files = [config.catalog]
     if config.engine is not None and machine.servers:
         files += config.engine.credentials, config.engine.ca
+    if machine.servers:
+        files += config.web.certificate, config.web.key
     if (directory / RESTORED_FROM_FILE).exists():
         files.append(directory / RESTORED_FROM_FILE)
 
@@ -97,7 +99,7 @@ def write_bundles(
                 (root / bundle.LOG / DATA_FILE).symlink_to(preferred.data / DATA_FILE)
                 if (directory / "web").exists():
                     shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
-            bundle.pack_bundle(root, path)
+            bundle.pack_bundle(root, path, has_https=config.web.certificate is not None)
     return bundles
 
 

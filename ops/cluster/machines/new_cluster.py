@@ -17,13 +17,19 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.config.schema import ENGINE, validate_table
 from ops.cluster.machines.bundle import SUFFIX
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
+from ops.cluster.machines.https import config_with_certificate
 from ops.config.directory import config_path, prepare_cluster, write_file_atomically
 from ops.config.machines import WITNESS, config_with_hosts
 from ops.terminal.exit_codes import REFUSED, CommandExit
 
 
 def create_bundles(
-    output: Path, hosts: Mapping[str, str], nats_urls: Sequence[str], nats_credentials: Path | None, **options: Any
+    output: Path,
+    hosts: Mapping[str, str],
+    nats_urls: Sequence[str],
+    nats_credentials: Path | None,
+    https_files: tuple[Path, Path] | None,
+    **options: Any,
 ) -> None:
     """Write a bundle for each machine into `output`. `options` are those of `prepare_cluster`."""
     for name in hosts:
@@ -42,6 +48,8 @@ def create_bundles(
                 credentials = shutil.copyfile(nats_credentials, directory / "nats.creds")
             config = replace(config, engine=JetStreamConfig(urls, config.cluster_id, credentials=credentials))
         config = config_with_hosts(config, hosts)
+        if https_files:
+            config = config_with_certificate(config, directory, *https_files)
         write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
         output.mkdir(parents=True, exist_ok=True)
         bundles = write_bundles(config, directory, output, {})

@@ -1,13 +1,16 @@
-"""The `--machine NAME=HOST` option of `aulario init` and `aulario restore`."""
+"""The options `--machine`, `--certificate` and `--key` of `aulario init` and `aulario restore`."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Sequence
 from ipaddress import IPv4Address
+from pathlib import Path
 from typing import Final
 
 import click
+
+from ops.terminal.options import FILE_THERE
 
 _MACHINE: Final = re.compile(r"([a-z][a-z0-9-]*)=([a-z0-9](?:[a-z0-9._-]*[a-z0-9])?)")
 
@@ -42,3 +45,16 @@ machine_option = click.option(
     callback=_parse_hosts,
     help="The address of a server (a, b, …) or of the witness. Repeat it for each machine.",
 )
+certificate_option = click.option(
+    "--certificate", type=FILE_THERE, help="Serve HTTPS with this PEM certificate, which names every server's machine."
+)
+key_option = click.option("--key", type=FILE_THERE, help="The certificate's unencrypted private key.")
+
+
+def certificate_files(certificate: Path | None, key: Path | None) -> tuple[Path, Path] | None:
+    """Return the values of `--certificate` and `--key`. Raise UsageError if only one is given."""
+    if certificate is not None and key is not None:
+        return certificate, key
+    if certificate is not None or key is not None:
+        raise click.UsageError("give both --certificate and --key")
+    return None

@@ -1,0 +1,100 @@
+"""The web interface's HTTPS listener and its certificate."""
+
+from __future__ import annotations
+
+import socket
+import ssl
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from ipaddress import ip_address
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
+from nodes.config.web_interfaces import WebInterfaceConfig
+from ops.cluster.listen_address import LOOPBACK, IpAddress, open_listener
+from ops.config.certificate import load_certificate
+
+
+class ReloadingCertificate:
+    """A certificate that follows its files, so that a renewal needs no restart.
+
+    While the files are unusable, for example when only one has been replaced, the previous certificate stays in use.
+    """
+
+    def __init__(self, path: Path, key_path: Path, host: str | None) -> None:
+        """Raises ConfigError."""
+        self._path, self._key_path, self._host = path, key_path, host
+        self._lock = threading.Lock()  # another thread serves the status
+        self._contents = self._read_files()
+        self._current = load_certificate(path, key_path, host)
+        self._error: str | None = None
+        self.names = self._current.names
+        self.context = self._current.context
+        self.context.sni_callback = self._select_context  # also called if the client sends no server name
+
+    def status(self) -> dict[str, Any]:
+        self._reload_if_changed()
+        return {
+            "path": str(self._path),
+            "key_path": str(self._key_path),
+            "expires": self._current.expires.isoformat(),
+            "expires_in_s": round(self._current.expires.timestamp() - time.time()),
+            "error": self._error,
+        }
+
+    def _select_context(self, connection: ssl.SSLSocket | ssl.SSLObject, _name: str | None, _context: object) -> None:
+        self._reload_if_changed()
+        connection.context = self._current.context
+
+    def _reload_if_changed(self) -> None:
+        with self._lock:
+            contents = self._read_files()
+            if contents == self._contents:
+                return
+            self._contents = contents
+            try:
+                self._current, self._error = load_certificate(self._path, self._key_path, self._host), None
+            except ConfigError as error:
+                self._error = error.why
+
+    def _read_files(self) -> tuple[bytes, bytes] | None:
+        try:
+            return self._path.read_bytes(), self._key_path.read_bytes()
+        except OSError:
+            return None
+
+
+class HttpsListener(NamedTuple):
+    socket: socket.socket
+    certificate: ReloadingCertificate
+
+
+@contextmanager
+def open_https_listener(
+    config: ClusterConfig, interface: WebInterfaceConfig, listen: IpAddress | None
+) -> Iterator[HttpsListener | None]:
+    """Listen on `listen`, or else on the machine's address. Raises ConfigError, OSError or CommandExit.
+
+    Yield None if there is no certificate, or if the address is 127.0.0.1, which stays plain HTTP for commands.
+    """
+    if config.web.certificate is None or config.web.key is None:
+        yield None
+        return
+    host = http_address(config.server(interface.name).requests)[0]
+    if host in (HOST, "localhost") and interface.https_host is not None:
+        host = interface.https_host  # a cluster on one machine has no other address
+    try:
+        address = listen or ip_address(socket.gethostbyname(host))
+    except OSError as error:
+        raise ConfigError("", f"could not resolve {host}: {error.strerror}; give the address to listen on") from None
+    if address.is_unspecified:
+        raise ConfigError("", f"cannot serve HTTPS on {address}, because {LOOPBACK} stays plain HTTP; give one address")
+    if address == LOOPBACK:
+        yield None
+        return
+    certificate = ReloadingCertificate(config.web.certificate, config.web.key, interface.https_host)
+    with open_listener("the web server", address, interface.port) as listener:
+        yield HttpsListener(listener, certificate)

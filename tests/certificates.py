@@ -1,0 +1,46 @@
+"""Certificates for tests of HTTPS, issued by one throwaway authority."""
+
+import ssl
+from datetime import UTC, datetime, timedelta
+from ipaddress import ip_address
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+_AUTHORITY_KEY = ec.generate_private_key(ec.SECP256R1())
+_AUTHORITY_NAME = x509.Name.from_rfc4514_string("CN=Test authority")
+
+
+def _sign(subject, key, days, extensions):
+    expires = datetime.now(UTC) + timedelta(days=days)
+    builder = x509.CertificateBuilder(
+        _AUTHORITY_NAME, subject, key.public_key(), x509.random_serial_number(), expires - timedelta(days=365), expires
+    )
+    for extension in extensions:
+        builder = builder.add_extension(extension, critical=False)
+    return builder.sign(_AUTHORITY_KEY, hashes.SHA256())
+
+
+AUTHORITY = _sign(_AUTHORITY_NAME, _AUTHORITY_KEY, 300, [x509.BasicConstraints(ca=True, path_length=None)])
+
+
+def write_certificate(directory, *hosts, days=90, encryption=None):
+    """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    names = [x509.IPAddress(ip_address(host)) if host[0].isdigit() else x509.DNSName(host) for host in hosts]
+    extensions = [x509.SubjectAlternativeName(names)] if names else []
+    certificate = _sign(x509.Name.from_rfc4514_string("CN=Rooms"), key, days, extensions)
+    directory.mkdir(exist_ok=True)
+    (directory / "rooms.pem").write_bytes(certificate.public_bytes(Encoding.PEM) + AUTHORITY.public_bytes(Encoding.PEM))
+    key_pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption or NoEncryption())
+    (directory / "rooms.key").write_bytes(key_pem)
+    return certificate
+
+
+def client_context():
+    """Return a context that checks host names, and trusts only the test authority."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=AUTHORITY.public_bytes(Encoding.DER))
+    return context
