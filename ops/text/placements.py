@@ -14,7 +14,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
-from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove, Schedule
+from projections.rooms.queries.request_schedules import ClosureUpdate, Schedule
 from projections.rooms.queries.room_uses import RoomUse
 
 
@@ -49,12 +49,6 @@ def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
 def booked_times_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
     return meetings_in_words(dated_times, translate) or translate("reason.all_week")
-
-
-def move_in_words(move: DatedMove, translate: Translations) -> str:
-    """Describe a move: `A-2 instead of A-1, October 12 to 21`."""
-    key = "left" if move.to is None else "moved" if move.room else "placed"
-    return append_date_limits(translate(f"placements.{key}", room=move.room, to=move.to), move.when, translate)
 
 
 def amendments_in_words(

@@ -7,13 +7,11 @@ from typing import Final
 
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_as_phrase, hours_with_full_day_names, join_with_and, weeks_in_words
-from ops.text.placements import move_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
-from projections.rooms.queries.request_schedules import DatedMove
 from projections.rooms.queries.requests import EndEvent
 
 HAD_MAX: Final = 3
@@ -134,15 +132,6 @@ def room_counts_in_words(translate: Translations, classrooms: int, labs: int, *,
 def named_rooms(rooms: Sequence[str], translate: Translations) -> str:
     """Name one or two rooms: `A-1 and A-2`. Return "" for more, which are better counted."""
     return join_with_and(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
-
-
-def describe_move_with_reason(move: DatedMove, reason: str, translate: Translations) -> str:
-    """Describe a move and its reason: `A-2 instead of A-1, October 12 to 21: painting`."""
-    if move.to is None and move.when.covers_all_times:
-        return translate("story.given_back", room=move.room, reason=reason)
-    phrase = move_in_words(move, translate)
-    phrase = phrase if move.room and move.to else phrase[:1].upper() + phrase[1:]
-    return f"{phrase}: {reason}" if reason else phrase
 
 
 def release_reason_in_words(ending: EndEvent, translate: Translations) -> str:

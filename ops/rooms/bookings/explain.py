@@ -183,8 +183,7 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
     names_terms, translate = len(set(term_of_booking.values())) > 1, get_translations(LANGUAGE)
     descriptions = []
     for booking, term_name in islice(term_of_booking.items(), SHOWN_MAX):
-        lifecycle = RequestQuery(history).lifecycle_of(booking.request)
-        assert lifecycle is not None, "a room is given by a request"
+        occupant = history.booking_by_number(booking.request)
         if is_shared:
             has_own_dates = booking.when.calendar is not None and has_weeks_per_meeting(booking.when.hours)
             is_limited = (
@@ -195,10 +194,10 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
                 if is_limited
                 else hours_as_phrase(booking.when.hours, translate)
             )
-            description = f"{printable_text(lifecycle.display_label)} {times_text}"
+            description = f"{printable_text(occupant.name)} {times_text}"
         else:
-            verb = "is held for" if lifecycle.result == HELD else "belongs to"
-            description = f"{verb} {printable_text(lifecycle.requirements.name or lifecycle.program)}"
+            verb = "is held for" if occupant.state == HELD else "belongs to"
+            description = f"{verb} {printable_text(occupant.requirements.name or occupant.program)}"
         descriptions.append(f"{description} in {printable_text(term_name)}" if names_terms else description)
     if len(term_of_booking) > SHOWN_MAX:
         descriptions.append(f"{len(term_of_booking) - SHOWN_MAX} more")

@@ -27,16 +27,15 @@ from ops.text.dates import dates_in_words
 from ops.text.effects import summarize_meetings
 from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
-from ops.text.requests import release_reason_in_words
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import is_unsatisfiable, release_start_day
+from ops.web.rooms.views.localization import request_event_key
 from ops.web.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.event_log import LogEvent
-from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of
-from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of_booking
 
 ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Reinstated", "Corrected", "TermClosed")
 LATE_MAX: Final = 100
@@ -177,31 +176,14 @@ class RoomAnnouncer:
             return {NOTICES: translate("chat.told.TermClosed", term=event.body["term"])}
         if event.type == "Corrected":
             return self._correction_announcements(event, translate)
-        assert event.request is not None, "the remaining event types must refer to a request"
-        lifecycle = self._follower.requests.lifecycle_of(event.request)
-        assert lifecycle is not None, "a request in the log must be in the read model"
-        room_ids = (
-            (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
-            if event.type == "Confirmed"
-            else lifecycle.rooms
-        )
-        schedule = schedule_of(self._follower.history, lifecycle.number, event.seq)
-        rooms, dated_times = (
-            self._format_room_names(lifecycle.term, room_ids),
-            booked_times_in_words(schedule.when, translate),
-        )
-        key, day = event.type, release_start_day(event, self._follower.history, translate)
-        if day:
-            key = "released_from"
-        elif is_unsatisfiable(event, self._follower.history):
-            key = "unsatisfiable"
-        line = translate(
-            f"chat.told.{key}", program=_section_name_with_title(lifecycle), rooms=rooms, when=dated_times, day=day
-        )
-        reason = (
-            release_reason_in_words(lifecycle.ended, translate) if event.type == "Released" and lifecycle.ended else ""
-        )
-        return {lifecycle.program: self._compose_announcement(lifecycle.term, [line], reason, translate)}
+        [step] = self._follower.history.steps_at(event.seq)
+        booking, schedule, term = step.after, schedule_of_booking(step.after), step.after.term.name
+        rooms = self._format_room_names(term, [placement.room for placement in schedule.placements])
+        key, day = request_event_key(booking, translate)
+        name, times = _section_name_with_title(booking), booked_times_in_words(schedule.when, translate)
+        line = translate(f"chat.told.{key}", program=name, rooms=rooms, when=times, day=day)
+        reason = step.reason if event.type == "Released" else None
+        return {booking.program: self._compose_announcement(term, [line], reason or "", translate)}
 
     def _correction_announcements(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""
@@ -210,14 +192,12 @@ class RoomAnnouncer:
         groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room, dates)
         rescheduled = defaultdict[str, list[str]](list)
         for revision in revisions_at(self._follower.history, event.seq):
-            lifecycle = self._follower.requests.lifecycle_of(revision.request)
-            assert lifecycle is not None, "a corrected allocation must have a request"
+            booking = self._follower.history.booking_by_number(revision.request, event.seq)
+            section = revision.after.name or revision.after.group
             for room, destination, dated_times in revision.moves:
-                groups[lifecycle.program][room, destination, dates_in_words(dated_times, translate)].append(
-                    lifecycle.requirements.name or lifecycle.group
-                )
+                groups[booking.program][room, destination, dates_in_words(dated_times, translate)].append(section)
             if revision.before.times != revision.after.times:
-                rescheduled[lifecycle.program] += self._describe_new_times(lifecycle, revision, translate)
+                rescheduled[booking.program] += self._describe_new_times(booking, revision, translate)
         messages = {}
         for program in dict.fromkeys((*groups, *rescheduled)):
             changes = rescheduled[program] + [
@@ -241,11 +221,9 @@ class RoomAnnouncer:
         line = translate(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
-    def _describe_new_times(
-        self, lifecycle: RequestLifecycle, revision: Revision, translate: Translations
-    ) -> Iterator[str]:
+    def _describe_new_times(self, booking: Booking, revision: Revision, translate: Translations) -> Iterator[str]:
         """Yield a section's new weekly times or, if only some dates changed, its cancelled and added meetings."""
-        section, schedule, term = _section_name_with_title(lifecycle), revision.result, lifecycle.term
+        section, schedule, term = _section_name_with_title(booking), revision.result, booking.term.name
         before, after = revision.before, revision.after
         if schedule.when.calendar is None or not (before.hours and after.hours and (before.schedule or after.schedule)):
             rooms = self._format_room_names(term, [room for room, _ in schedule.placements]) or translate(
@@ -258,7 +236,7 @@ class RoomAnnouncer:
                 when=booked_times_in_words(schedule.when, translate),
             )
             return
-        effect = self._follower.history.booking_by_number(revision.request).step_at(revision.seq).effect()
+        effect = booking.step_at(revision.seq).effect()
         for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
             rooms_by_times = defaultdict[str, list[str]](list)
             for room, dated_times in meetings:
@@ -280,10 +258,10 @@ class RoomAnnouncer:
         )
 
 
-def _section_name_with_title(lifecycle: RequestLifecycle) -> str:
+def _section_name_with_title(booking: Booking) -> str:
     """Return a section's name with its title. Anyone can join a group, so no other detail is announced."""
-    name = lifecycle.requirements.name or _section_names(lifecycle.program, [lifecycle.group])
-    title = lifecycle.requirements.title
+    name = booking.requirements.name or _section_names(booking.program, [booking.requirements.group])
+    title = booking.requirements.title
     return f"{name} ({title})" if title else name
 
 

@@ -72,11 +72,9 @@ class _Reversal(NamedTuple):
 
 def last_correction(history: RequestHistory, actor: str | None = None, person: Attribution | None = None) -> int | None:
     """Return the latest `Corrected` event, optionally only of one actor such as `operator:ana`, and of one person."""
-    for seq in range(history.seq, 0, -1):
+    for seq in history.event_seqs(types=[Corrected.__name__]):
         note = history.event_summary(seq)
-        if note is None or note.type != Corrected.__name__ or actor not in (None, note.actor):
-            continue
-        if person is None or is_made_by(history, seq, person):
+        if note and actor in (None, note.actor) and (person is None or is_made_by(history, seq, person)):
             return seq
     return None
 

@@ -20,10 +20,9 @@ from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.event_log import LogEvent
-from projections.rooms.queries.request_schedules import schedule_of
-from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.request_schedules import schedule_of_booking
 
 KINDS: Final = {
     "proposed": ("Reserved",),
@@ -84,9 +83,8 @@ def sheet_names_from_form(form: FormData) -> Sequence[str]:
 
 def event_in_words(event: LogEvent, follower: LogFollower, translate: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
-    lifecycle = None if event.request is None else follower.requests.lifecycle_of(event.request)
-    if lifecycle is not None:
-        return _request_event_in_words(event, lifecycle, follower.history, translate)
+    if booking := follower.history.booking_of_event(event.seq):
+        return _request_event_in_words(booking, translate)
     fields = {name: value for name, value in event.body.items() if value is not None}
     if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
         for key in ("amended", "dismissed"):
@@ -110,39 +108,23 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     return translate("log.other", type=event.type)
 
 
-def _request_event_in_words(
-    event: LogEvent, lifecycle: RequestLifecycle, history: RequestHistory, translate: Translations
-) -> str:
-    schedule = schedule_of(history, lifecycle.number, event.seq)
-    rooms = [placement.room for placement in schedule.placements]
-    granted_rooms_text = named_rooms(rooms, translate) or room_counts_in_words(
-        translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
+def _request_event_in_words(booking: Booking, translate: Translations) -> str:
+    schedule, parameters, (classrooms, labs, mobile) = schedule_of_booking(booking), booking.parameters, booking.rooms
+    rooms = named_rooms([placement.room for placement in schedule.placements], translate)
+    name, times = booking.at(booking.history.seq).name, meetings_in_words(schedule.when, translate)
+    key, day = request_event_key(booking, translate)
+    return translate(
+        f"log.what.{key}",
+        program=f"{name} ({times})" if times else name,
+        faculty=booking.faculty,
+        given=rooms or room_counts_in_words(translate, len(classrooms) + len(mobile), len(labs)),
+        asked=room_counts_in_words(translate, parameters.classrooms, parameters.labs),
+        day=day,
     )
-    requested_text = room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
-    times_text = meetings_in_words(schedule.when, translate)
-    program = f"{lifecycle.display_label} ({times_text})" if times_text else lifecycle.display_label
-    key, day = event.type, release_start_day(event, history, translate)
-    if day:
-        key = "released_from"
-    elif is_unsatisfiable(event, history):
-        key = "unsatisfiable"
-    values = {
-        "program": program,
-        "faculty": lifecycle.faculty,
-        "given": granted_rooms_text,
-        "asked": requested_text,
-        "day": day,
-    }
-    return translate(f"log.what.{key}", **values)
 
 
-def release_start_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
-    """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
-    booking = history.booking_of_event(event.seq)
-    release = booking.release if booking and event.type == "Released" else None
-    return date_in_words(parse_date(release.since), translate) if release and release.since else ""
-
-
-def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
-    """Return whether an event denied a request that no room of its term could serve."""
-    return event.type == "Denied" and history.booking_by_number(event.seq).is_unsatisfiable
+def request_event_key(booking: Booking, translate: Translations) -> tuple[str, str]:
+    """Return the key of the text for event `booking.seq` and, for a release from a day on, that day."""
+    if booking.ended_seq == booking.seq and booking.release and booking.release.since:
+        return "released_from", date_in_words(parse_date(booking.release.since), translate)
+    return "unsatisfiable" if booking.is_unsatisfiable else booking.history.event_type(booking.seq), ""

@@ -27,7 +27,7 @@ from ops.web.live.log_verification import LogVerifier
 from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.localization import KINDS, event_in_words, release_start_day
+from ops.web.rooms.views.localization import KINDS, event_in_words
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
@@ -150,9 +150,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
 
 def _undoable_import_id(request: Request, follower: LogFollower, seq: int) -> str | None:
     """Return the id of the import that an event belongs to, if the user may change the event's request."""
-    person, event = current_user(request), follower.log.event(seq)
-    lifecycle = follower.requests.lifecycle_of(event.request) if event and event.request else None
-    actor = operator_principal(person) if lifecycle is None else principal_for_faculty(person, lifecycle.faculty_id)
+    person, booking = current_user(request), follower.history.booking_of_event(seq) if seq else None
+    actor = operator_principal(person) if booking is None else principal_for_faculty(person, booking.faculty_id)
     return None if actor is None else import_of_event(follower.history, seq)
 
 
@@ -221,7 +220,7 @@ async def _room_map_at_event(
     booking = history.booking_of_event(seq)
     if booking is None:
         sentences += _steps_in_words(steps, translate)
-    elif release_start_day(event, history, translate):
+    elif event.type == "Released" and booking.release and booking.release.since:
         changed_rooms.update(room for room, _ in steps[0].effect().removed if room)
         sentences = list(_steps_in_words(steps, translate))
     elif booking.hours and event.type != DENIED:
@@ -264,8 +263,9 @@ def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
 
 def _steps_in_words(steps: Iterable[Step], translate: Translations) -> Iterator[str]:
     for step in steps:
-        # The name before the step, so that a rename shows both names.
-        yield from (f"{step.before.full_name}: {phrase}" for phrase in step_in_words(step, translate))
+        # Events name a booking as it is called now, but a rename shows both names.
+        booking = step.before if step.before.name != step.after.name else step.after.at(step.after.history.seq)
+        yield from (f"{booking.full_name}: {phrase}" for phrase in step_in_words(step, translate))
 
 
 def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:

@@ -19,7 +19,8 @@ from ops.text.dates import date_limits_in_words, meetings_in_words, weekly_hours
 from ops.text.meeting_times import duration_in_words, hours_in_words, prevent_line_breaks
 from ops.text.placements import closure_in_words, closures_in_words
 from ops.text.reasons import translated_reason
-from ops.text.requests import describe_move_with_reason, result_reason_in_words
+from ops.text.requests import result_reason_in_words
+from ops.text.timeline import step_sentences
 from ops.text.translations import Translations
 from ops.web.actions.commands import allowed_corrections, operator_principal
 from ops.web.live.log_follower import LogFollower
@@ -49,7 +50,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.request_schedules import BookedTimes, revisions_of
+from projections.rooms.queries.request_schedules import BookedTimes
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.room_status import FREE, SHARED
 
@@ -383,13 +384,14 @@ def _allocation_reason(
     follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, translate: Translations
 ) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
-    history = follower.history
-    for revision in reversed(revisions_of(history, lifecycle.number)):
-        for move in revision.moves:
-            if move.to == cell.room.id:
-                return describe_move_with_reason(move, translated_reason(revision.reason, translate), translate)
-    calendar = history.terms[lifecycle.term].calendar_at(history.seq)
-    return result_reason_in_words(build_explanation(history, lifecycle.number), translate.language, calendar=calendar)
+    booking = follower.history.booking_by_number(lifecycle.number)
+    position = booking.term.position_of(cell.room.id)
+    for step in reversed(booking.timeline()):
+        if any(move.to == position for move in step.moves):
+            changes = "; ".join(step_sentences(step, translate))
+            return f"{changes}: {translated_reason(step.reason, translate)}" if step.reason else changes
+    explanation = build_explanation(follower.history, booking.number)
+    return result_reason_in_words(explanation, translate.language, calendar=booking.calendar)
 
 
 def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
