@@ -113,3 +113,16 @@ def test_not_found_page_has_a_search_field(browse, path):
     page = browse(path)
     assert page.count("main input[type=search]") == 1
     assert ("no existe" if "evento" in path else "Página no encontrada") in page.text("h1")
+
+
+@pytest.mark.parametrize(
+    ("path", "content"),
+    [("/pedir/lista", b"Course,Faculty,Seats,Hours\nLaw,1,20,Mo 8-9\n"), ("/periodos/lista", b"Room,Seats\nA-1,20\n")],
+)
+def test_preview_expires_when_newer_uploads_need_its_memory(browse, monkeypatch, path, content):
+    page, fields = browse("/hoy"), {"periodo": "2031-1", "archivo": Upload("list.csv", content)}
+    first, second = page.post(path, fields).url, page.post(path, fields).url
+    assert (page.get(first).status, page.get(second).status) == (200, 200)
+    monkeypatch.setattr("ops.web.actions.uploads.MEMORY_BYTES_MAX", len(content))
+    newest = page.post(path, fields).url
+    assert [page.get(url).status for url in (first, second, newest)] == [404, 404, 200]
