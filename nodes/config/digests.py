@@ -47,10 +47,13 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
 
 
 def web_digests(config: ClusterConfig) -> dict[str, str]:
-    """Return `process_digests`, and the digest of the settings that decide who may use a web interface."""
-    web = config.web
+    """Return `process_digests`, and the digests of the settings that decide who may use the pages or gets mail."""
+    web, mail = config.web, config.mail
     return process_digests(config) | _hash_settings(
-        {"web": (sorted(web.hosts), dict(web.people), web.public_timetable)}
+        {
+            "web": (sorted(web.hosts), dict(web.people), web.public_timetable),
+            "mail": mail and (mail.enabled, mail.domain, dict(mail.faculties)),
+        }
     )
 
 

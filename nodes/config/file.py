@@ -37,11 +37,13 @@ from nodes.config.cluster import (
     single_host_config,
 )
 from nodes.config.jetstream import JetStreamConfig
+from nodes.config.mail import MailConfig
 from nodes.config.schema import (
     DATES,
     ENGINE,
     FACULTY,
     LIMITS,
+    MAIL,
     PART,
     SCALARS,
     SERVER,
@@ -180,6 +182,9 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
             f"{_render_toml_value(name, root)} = {_render_toml_list(entries, root)}"
             for name, entries in config.web.people.items()
         ]
+    if config.mail is not None:
+        lines += ["", "[mail]", *pairs(config.mail), "", "[mail.faculties]"]
+        lines += [f'{faculty_id} = "{address}"' for faculty_id, address in config.mail.faculties.items()]
     if not config.faculties:
         lines.insert(0, "faculties = []")
     return "\n".join(lines) + "\n" + render_faculties(config.faculties, root)
@@ -395,6 +400,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
         time_zone=scalars.get("time_zone"),
         engine=_parse_engine(file["engine"], root, scalars.get("cluster_id", "aulario")) if "engine" in file else None,
         dates=_parse_term_dates(file.get("dates", {})),
+        mail=_parse_mail(file["mail"], root) if "mail" in file else None,
     )
 
 
@@ -404,6 +410,20 @@ def _parse_engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig
         raise ConfigError("engine.urls", "is missing")
     files = {key: root / values[key] for key in ("credentials", "ca") if key in values}
     return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | values | files)
+
+
+def _parse_mail(value: object, root: Path) -> MailConfig:
+    values = validate_table(value, "mail.", MAIL)
+    required_keys = ["relay", "sender", "url"]
+    if "user" in values or "password_file" in values:
+        required_keys += "user", "password_file"
+    for key in required_keys:
+        if key not in values:
+            raise ConfigError(f"mail.{key}", "is missing")
+    if "user" in values and values.get("security") == "none":
+        raise ConfigError("mail.security", '"none" would send the password unencrypted; use "starttls" or "tls"')
+    files = {key: root / values[key] for key in ("password_file", "ca") if key in values}
+    return MailConfig(**values | files)
 
 
 def _parse_term_dates(value: object) -> dict[str, TermDatesConfig]:

@@ -31,6 +31,7 @@ from nodes.config.cluster import (
     ConfigError,
 )
 from nodes.config.jetstream import ENGINE_REPLICAS
+from nodes.config.mail import DOMAIN_PATTERN, MAIL_LANGUAGES, MAIL_SECURITY, is_mail_address
 
 TERMS_MAX = 1_000
 SHOWN_CHARS_MAX = 80
@@ -209,6 +210,47 @@ def _check_people(value: object) -> Mapping[str, tuple[str, ...]]:
     if not isinstance(value, dict) or not all(isinstance(entries, list) for entries in value.values()):
         raise ValueError('must be a table such as {"ana@example.edu" = ["operator:ana"]}')
     return {_check_string(name): tuple(map(_check_string, entries)) for name, entries in value.items()}
+
+
+def _check_relay(value: object) -> str:
+    host, _, port = str(value).rpartition(":")
+    if not (DOMAIN_PATTERN.fullmatch(host) and port.isascii() and port.isdecimal() and 1 <= int(port) <= PORT_MAX):
+        raise ValueError("must be a host and a port, such as smtp.example.edu:587")
+    return str(value)
+
+
+def _check_mail_address(value: object) -> str:
+    if not isinstance(value, str) or not is_mail_address(value):
+        raise ValueError("must be one address without a name, such as rooms@example.edu")
+    return value
+
+
+def _check_domain(value: object) -> str:
+    if not isinstance(value, str) or not DOMAIN_PATTERN.fullmatch(value):
+        raise ValueError("must be a domain such as example.edu")
+    return value
+
+
+def _check_site_url(value: object) -> str:
+    scheme, _, address = str(value).rstrip("/").partition("://")
+    host, _, port = address.partition(":")
+    if scheme not in ("http", "https") or not DOMAIN_PATTERN.fullmatch(host) or not (port or "0").isdecimal():
+        raise ValueError("must be the address of the pages without a path, such as https://rooms.example.edu")
+    return f"{scheme}://{address}"
+
+
+def _check_mailboxes(value: object) -> Mapping[int, str]:
+    if not isinstance(value, dict) or not all(key.isascii() and key.isdecimal() for key in value):
+        raise ValueError('must be a table of faculty ids and addresses, such as {1 = "science@example.edu"}')
+    key = ConfigKey(_check_mail_address, "", "")
+    mailboxes = validate_table(value, "mail.faculties.", dict.fromkeys(value, key))
+    return {int(faculty_id): address for faculty_id, address in mailboxes.items()}
+
+
+def _check_mail_interval(value: object) -> int:
+    if type(value) is not int or not 1 <= value <= MILLISECONDS_MAX:
+        raise ValueError(f"must be a whole number of milliseconds from 1 to {MILLISECONDS_MAX}")
+    return value
 
 
 def _check_programs(value: object) -> Mapping[int | str, str]:
@@ -429,6 +471,31 @@ WEB: Mapping[str, ConfigKey] = {
     "certificate": ConfigKey(_check_path, _PATH, "the certificate for HTTPS, followed by those of its issuers (PEM)"),
     "key": ConfigKey(_check_path, _PATH, "its unencrypted private key (PEM)"),
 }
+MAIL: Mapping[str, ConfigKey] = {
+    "relay": ConfigKey(_check_relay, "`HOST:PORT`", "the SMTP server; required"),
+    "security": ConfigKey(
+        _choice_checker(*MAIL_SECURITY), _format_choices(MAIL_SECURITY), "usually for port 587, 465 and 25"
+    ),
+    "user": ConfigKey(_check_string, _TEXT, "the account at the relay"),
+    "password_file": ConfigKey(_check_path, _PATH, "file with its password"),
+    "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the relay, if the system does not trust its CA"),
+    "sender": ConfigKey(_check_mail_address, "address", "the sender of every message; required"),
+    "domain": ConfigKey(_check_domain, "domain", "completes a requester's name that is not an address"),
+    "url": ConfigKey(_check_site_url, "`https://HOST`", "where users open the pages, for links; required"),
+    "language": ConfigKey(_choice_checker(*MAIL_LANGUAGES), _format_choices(MAIL_LANGUAGES), "language of messages"),
+    "faculties": ConfigKey(_check_mailboxes, "table of id = address", "each faculty's mailbox"),
+    "enabled": ConfigKey(_check_flag, "`true`, `false`", "whether notices are sent"),
+    "quiet_ms": ConfigKey(
+        _check_mail_interval,
+        f"1 to {MILLISECONDS_MAX}",
+        "notices wait for this long a pause in the changes, but at most ten times as long",
+    ),
+    "takeover_ms": ConfigKey(
+        _check_mail_interval,
+        f"1 to {MILLISECONDS_MAX}",
+        "how long the sending web interface must be silent before another takes over",
+    ),
+}
 ENGINE: Mapping[str, ConfigKey] = {
     "urls": ConfigKey(
         _check_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"
@@ -458,7 +525,7 @@ PART: Mapping[str, ConfigKey] = {
 }
 TOP: Mapping[str, ConfigKey | None] = {
     **TOP_SCALARS,
-    **dict.fromkeys(("timing", "limits", "servers", "witness", "engine", "faculties", "web", "parts", "dates")),
+    **dict.fromkeys(("timing", "limits", "servers", "witness", "engine", "faculties", "web", "mail", "parts", "dates")),
 }
 
 

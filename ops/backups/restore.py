@@ -121,6 +121,8 @@ def restore(
 
     click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
     print_restored_grants(grants, None if bundles else directory)
+    if config.mail is not None:
+        click.echo("Mail is turned off. Unless this is a rehearsal, set enabled = true under [mail] in aulario.toml.")
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     if bundles:
         print_bundles(bundles)
@@ -158,6 +160,7 @@ def _build_restored_config(directory: Path, target: Path) -> ClusterConfig:
         servers=tuple(replace(server, data=directory / f"server-{server.name}") for server in config.servers),
         witness=replace(config.witness, data=directory / "witness"),
         engine=None,  # the JetStream stream belongs to the old cluster
+        mail=config.mail and replace(config.mail, enabled=False),  # a rehearsal must not write to real people
         faculties=tuple(replace(faculty, data=directory / f"faculty-{faculty.id}") for faculty in config.faculties),
         parts=tuple(replace(part, data=directory / part.name) for part in config.parts),
     )

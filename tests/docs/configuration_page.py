@@ -15,6 +15,7 @@ from nodes.config import schema
 from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default_faculty
 from nodes.config.file import load
 from nodes.config.jetstream import JetStreamConfig
+from nodes.config.mail import MailConfig
 
 PAGE: Final = Path(__file__).parents[2] / "docs/reference/configuration.md"
 ROOT: Final = Path("/")
@@ -107,6 +108,11 @@ def _web() -> str:
     return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="", certificate="", key="")
 
 
+def _mail() -> str:
+    without_default = ("relay", "sender", "url", "user", "password_file", "ca", "domain", "faculties")
+    return _part(MailConfig("", "", ""), schema.MAIL, **dict.fromkeys(without_default, ""))
+
+
 def _parts() -> str:
     return _part(ServiceConfig("", "", ""), schema.PART, name="", endpoint="", http="", data="")
 
@@ -136,7 +142,7 @@ def _table(default_heads: str, keys: Mapping[str, schema.ConfigKey], default: Ca
 TABLES: Final[Mapping[str, Callable[[], str]]] = {
     "top": _top, "timing": _timing, "limits": _limits,
     "servers": _servers, "witness": _witness, "engine": _engine, "faculties": _faculties, "dates": _dates,
-    "web": _web, "parts": _parts,
+    "web": _web, "mail": _mail, "parts": _parts,
 }  # fmt: skip
 
 

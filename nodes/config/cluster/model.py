@@ -17,6 +17,7 @@ from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from es.replication.timing import ORDERS, IntervalConstraint
 from nodes.config.jetstream import JetStreamConfig
+from nodes.config.mail import MailConfig
 from nodes.config.term_dates import TermDatesConfig
 from nodes.config.web_proxy import WebConfig
 
@@ -243,6 +244,7 @@ class ClusterConfig:
     parts        auxiliary services of that application
     engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
     dates        the dates that terms get when they are opened, by term
+    mail         the relay and the mailboxes for notices; None sends no mail
     logged       not part of the file; empty until `set_logged_settings` is called
     """
 
@@ -270,6 +272,7 @@ class ClusterConfig:
     """Whether a faculty column in `catalog` reserves rooms for those faculties."""
     dates: Mapping[str, TermDatesConfig] = field(default_factory=dict)
     logged: LoggedSettings = field(default=LoggedSettings(), compare=False)
+    mail: MailConfig | None = None
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:

@@ -47,6 +47,8 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: Machine, targ
     files = [config.catalog]
     if config.engine is not None and machine.servers:
         files += config.engine.credentials, config.engine.ca
+    if config.mail is not None and config.mail.enabled and machine.servers:
+        files += config.mail.password_file, config.mail.ca
     if machine.servers:
         files += config.web.certificate, config.web.key
     if (directory / RESTORED_FROM_FILE).exists():

@@ -1,0 +1,40 @@
+"""The `[mail]` table of `aulario.toml`, for sending notices through an SMTP relay."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+MAIL_SECURITY: Final = ("starttls", "tls", "none")
+MAIL_LANGUAGES: Final = ("es", "en")
+
+_LABEL: Final = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
+DOMAIN_PATTERN: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
+_ADDRESS_PATTERN: Final = re.compile(rf"[\w+'-]+(?:\.[\w+'-]+)*@{DOMAIN_PATTERN.pattern}", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class MailConfig:
+    """Settings for mail. `nodes.config.schema.MAIL` describes each; `faculties` has the mailboxes by faculty id."""
+
+    relay: str
+    sender: str
+    url: str
+    security: str = "starttls"
+    user: str | None = None
+    password_file: Path | None = None
+    ca: Path | None = None
+    domain: str | None = None
+    language: str = "es"
+    faculties: Mapping[int, str] = field(default_factory=dict)
+    enabled: bool = True
+    quiet_ms: int = 60_000
+    takeover_ms: int = 300_000
+
+
+def is_mail_address(text: str) -> bool:
+    """Return whether a text is one plain address, which needs no quoting or encoding in a header or an envelope."""
+    return _ADDRESS_PATTERN.fullmatch(text) is not None

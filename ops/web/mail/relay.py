@@ -1,0 +1,165 @@
+"""Build messages, and hand them to the SMTP relay over a blocking connection."""
+
+from __future__ import annotations
+
+import smtplib
+import ssl
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from email.message import EmailMessage
+from email.policy import SMTP
+from email.utils import formatdate
+from hashlib import sha256
+from typing import Final, NamedTuple
+
+from nodes.config.mail import MailConfig
+from nodes.config.text_encoding import decode_text
+
+TIMEOUT_S: Final = 30.0
+"""How long the relay may take for each reply."""
+
+_CLOSING: Final = 421
+_AUTHENTICATION_REQUIRED: Final = 530
+
+
+class MailError(Exception):
+    """No message can be sent for now. The text says what to check."""
+
+
+class MessageRefused(Exception):
+    """The relay refused one message or its recipient, and may accept others."""
+
+    def __init__(self, code: int, reply: bytes | str) -> None:
+        super().__init__(_format_reply(code, reply))
+        self.is_temporary = code < 500
+
+
+class Draft(NamedTuple):
+    """The text of a message. `address` is None if the recipient's name gives no valid one."""
+
+    address: str | None
+    subject: str
+    body: str
+
+
+def build_message(config: MailConfig, draft: Draft, identity: tuple[object, ...]) -> EmailMessage:
+    """Return a message whose `Message-ID` depends only on `identity`, so that mail programs can drop a repetition."""
+    message = EmailMessage(SMTP)
+    message["From"] = config.sender
+    message["To"] = draft.address
+    # The email package decodes `=?…?=` in a header's value, which would let a title add line breaks.
+    message["Subject"] = " ".join(draft.subject.replace("=?", "= ?").split())
+    message["Date"] = formatdate(localtime=True)
+    digest = sha256(repr(identity).encode()).hexdigest()[:32]
+    message["Message-ID"] = f"<{digest}@{config.sender.partition('@')[2]}>"
+    message["Auto-Submitted"] = "auto-generated"  # prevents vacation replies
+    message.set_content(draft.body, cte="quoted-printable")
+    return message
+
+
+class Relay:
+    """Connects, encrypts and signs in when it is created. Raises MailError."""
+
+    def __init__(self, config: MailConfig) -> None:
+        self._config = config
+        password = _read_password(config)
+        host, _, port = config.relay.rpartition(":")
+        # Without a context of its own, smtplib accepts any certificate.
+        context = _create_tls_context(config)
+        with self._explain_errors():
+            if config.security == "tls":
+                self._smtp: smtplib.SMTP = smtplib.SMTP_SSL(host, int(port), timeout=TIMEOUT_S, context=context)
+            else:
+                self._smtp = smtplib.SMTP(host, int(port), timeout=TIMEOUT_S)
+        try:
+            with self._explain_errors():
+                self._start_session(context, password)
+        except MailError:
+            self._smtp.close()
+            raise
+
+    def send(self, message: EmailMessage) -> None:
+        """Hand a message to the relay. Raises MessageRefused or MailError."""
+        recipient = str(message["To"])
+        with self._explain_errors():
+            try:
+                self._smtp.send_message(message, self._config.sender, [recipient])
+                return
+            except smtplib.SMTPRecipientsRefused as error:
+                code, reply = error.recipients[recipient]
+            except smtplib.SMTPDataError as error:
+                code, reply = error.smtp_code, bytes(error.smtp_error)  # type: ignore[arg-type]
+            if code in (_CLOSING, _AUTHENTICATION_REQUIRED):  # these concern the session, not the message
+                raise smtplib.SMTPResponseException(code, reply)
+        raise MessageRefused(code, reply)
+
+    def close(self) -> None:
+        with suppress(OSError):
+            self._smtp.quit()
+        self._smtp.close()
+
+    def _start_session(self, context: ssl.SSLContext, password: str) -> None:
+        config, smtp = self._config, self._smtp
+        smtp.ehlo_or_helo_if_needed()
+        if config.security == "starttls":
+            if not smtp.has_extn("starttls"):
+                raise MailError(f"the relay at {config.relay} does not offer STARTTLS; check mail.security")
+            smtp.starttls(context=context)
+            smtp.ehlo()
+        if config.user is not None:
+            if not smtp.has_extn("auth"):
+                raise MailError(f"the relay at {config.relay} takes no password; remove mail.user")
+            smtp.login(config.user, password)
+
+    @contextmanager
+    def _explain_errors(self) -> Iterator[None]:
+        relay = f"the relay at {self._config.relay}"
+        try:
+            yield
+        except ssl.SSLCertVerificationError as error:
+            problem = f"the certificate of {relay} is not trusted ({error.verify_message})"
+            raise MailError(f"{problem}; check mail.relay, or set mail.ca to the certificate of its CA") from None
+        except ssl.SSLError as error:
+            raise MailError(f"could not start TLS with {relay} ({error.reason}); check mail.security") from None
+        except smtplib.SMTPResponseException as error:
+            reply = _format_reply(error.smtp_code, error.smtp_error)
+            raise MailError(f"{relay} answered {reply}; {_remedy_for(error)}") from None
+        except OSError as error:
+            problem = f"the connection to {relay} failed ({error.strerror or error})"
+            raise MailError(f"{problem}; check mail.relay and mail.security, and that it is running") from None
+
+
+def _remedy_for(error: smtplib.SMTPResponseException) -> str:
+    if error.smtp_code < 500:
+        return "try again later"
+    if isinstance(error, smtplib.SMTPAuthenticationError):
+        return "check mail.user and mail.password_file"
+    if error.smtp_code == _AUTHENTICATION_REQUIRED:
+        return "check mail.security, mail.user and mail.password_file"
+    return "check mail.sender" if isinstance(error, smtplib.SMTPSenderRefused) else "check mail.relay"
+
+
+def _format_reply(code: int, reply: bytes | str) -> str:
+    text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
+    return repr(" ".join([str(code), *text.split()]))
+
+
+def _read_password(config: MailConfig) -> str:
+    if config.password_file is None:
+        return ""
+    try:
+        password = decode_text(config.password_file.read_bytes()).rstrip("\r\n")
+    except OSError as error:
+        raise MailError(f"could not read {config.password_file} ({error.strerror}); check mail.password_file") from None
+    except UnicodeDecodeError:
+        password = ""
+    if not (password and password.isprintable() and f"{config.user}{password}".isascii()):  # a limit of smtplib
+        raise MailError("the account cannot be used; mail.user and mail.password_file must each be one line of ASCII")
+    return password
+
+
+def _create_tls_context(config: MailConfig) -> ssl.SSLContext:
+    try:
+        return ssl.create_default_context(cafile=config.ca)
+    except OSError as error:
+        raise MailError(f"could not load a certificate from {config.ca} ({error.strerror}); check mail.ca") from None

@@ -1,0 +1,161 @@
+"""`aulario mail test` against a real SMTP server, and the errors that name a wrong setting."""
+
+from __future__ import annotations
+
+import ssl
+
+import pytest
+from aiosmtpd.smtp import AuthResult
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from nodes.config.cluster import ConfigError
+from nodes.config.file import load, render_toml
+from tests.certificates import AUTHORITY, write_certificate
+from tests.mail_server import DROP, MailServer, mail_server
+from tests.unit.ops.cluster.test_keys import aulario
+
+pytestmark = pytest.mark.filterwarnings("ignore:Session.login_data is deprecated")
+
+ANA = "ana@example.edu"
+CA, ACCOUNT = 'ca = "ca.pem"', 'user = "rooms"\npassword_file = "password"'
+
+
+@pytest.fixture
+def send(tmp_path):
+    """Return a function that runs `aulario mail test` with a `[mail]` table, and returns its status and output."""
+    assert aulario("init", "--dir", tmp_path, "--faculties", 2, "--base-port", MailServer().port).exit_code == 0
+    base = (tmp_path / "aulario.toml").read_text()
+    (tmp_path / "ca.pem").write_bytes(AUTHORITY.public_bytes(Encoding.PEM))
+    (tmp_path / "password").write_text("\ufeffcorrect horse\r\n")
+
+    def run(settings, address=ANA):
+        (tmp_path / "aulario.toml").write_text(base + settings)
+        result = aulario("mail", "test", address, "--dir", tmp_path)
+        return result.exit_code, " ".join(result.output.split())
+
+    return run
+
+
+def server_context(directory, host="127.0.0.1"):
+    write_certificate(directory, host)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(directory / "rooms.pem", directory / "rooms.key")
+    return context
+
+
+def authenticate(_server, _session, _envelope, _mechanism, login):
+    return AuthResult(success=(login.login, login.password) == (b"rooms", b"correct horse"), handled=False)
+
+
+@pytest.fixture
+def strict_server(tmp_path):
+    options = {"require_starttls": True, "auth_required": True, "authenticator": authenticate}
+    with mail_server(tls_context=server_context(tmp_path), **options) as server:
+        yield server
+
+
+def test_message_is_sent_after_starttls_and_a_password(send, strict_server):
+    status, output = send(strict_server.settings(CA, ACCOUNT, 'faculties.1 = "a@example.edu"', security="starttls"))
+    assert status == 0, output
+    [message] = strict_server.sent_to(ANA)
+    assert message.was_encrypted
+    assert (message["From"], message["Subject"]) == ("rooms@example.edu", "Mensaje de prueba de Aulario")
+    assert "no mailbox for" in output
+    assert ("(1)" in output, "(2)" in output) == (False, True)
+
+
+def test_message_is_sent_over_tls_only_to_a_trusted_relay(send, tmp_path):
+    with mail_server(ssl_context=server_context(tmp_path)) as server:
+        assert "is not trusted" in send(server.settings(security="tls"))[1]
+        assert send(server.settings(CA, security="tls"))[0] == 0
+    assert [message.was_encrypted for message in server.messages] == [True]
+
+
+@pytest.mark.parametrize(
+    ("lines", "security", "problem", "setting"),
+    [
+        ([ACCOUNT], "starttls", "is not trusted", "mail.ca"),
+        ([ACCOUNT, 'ca = "password"'], "starttls", "could not load a certificate", "mail.ca"),
+        ([CA], "starttls", "530", "mail.user"),
+        ([CA, ACCOUNT.replace("rooms", "other")], "starttls", "535", "mail.user"),
+        ([CA, ACCOUNT.replace('"password"', '"wrong"')], "starttls", "535", "mail.password_file"),
+        ([CA, ACCOUNT.replace('"password"', '"missing"')], "starttls", "could not read", "mail.password_file"),
+        ([CA, ACCOUNT.replace('"password"', '"ca.pem"')], "starttls", "one line", "mail.password_file"),
+        ([CA], "tls", "could not start TLS", "mail.security"),
+        ([], "none", "530", "mail.security"),
+    ],
+)
+def test_error_names_the_wrong_setting(send, strict_server, tmp_path, lines, security, problem, setting):
+    (tmp_path / "wrong").write_text("battery staple\n")
+    status, output = send(strict_server.settings(*lines, security=security))
+    assert (status, strict_server.messages) == (1, [])
+    assert problem in output
+    assert setting in output
+
+
+def test_certificate_of_another_host_is_not_trusted(send, tmp_path):
+    with mail_server(tls_context=server_context(tmp_path, "smtp.example.edu")) as server:
+        assert "is not trusted" in send(server.settings(CA, security="starttls"))[1]
+    assert server.messages == []
+
+
+def test_nothing_is_sent_unencrypted_to_a_relay_without_starttls(send):
+    with mail_server() as server:
+        assert "does not offer STARTTLS; check mail.security" in send(server.settings(security="starttls"))[1]
+    assert server.attempts == []
+
+
+def test_refusals_and_lost_connections_fail_the_command(send):
+    with mail_server() as server:
+        server.recipient_replies[ANA] += "451 Later", "550 No such user"
+        server.data_replies[ANA] += "554 Spam", DROP
+        for text in ("'451 Later'; try again later", "'550 No such user'; check the", "'554 Spam'", "unexpectedly"):
+            status, output = send(server.settings())
+            assert status == 1
+            assert text in output
+    assert "Connection refused); check mail.relay" in send(server.settings())[1]
+
+
+def test_missing_table_unknown_faculty_and_bad_address_are_named(send):
+    with mail_server() as server:
+        assert "mail: is missing" in send("")[1]
+        assert "mail.faculties.9: is not the id" in send(server.settings('faculties.9 = "a@example.edu"'))[1]
+        assert send(server.settings(), f"{ANA},eva@example.edu")[0] == 2
+    assert server.attempts == []
+
+
+REQUIRED = {"relay": '"smtp.example.edu:587"', "sender": '"rooms@example.edu"', "url": '"https://rooms.example.edu/"'}
+
+
+def load_settings(directory, values):
+    lines = [f"{key} = {value}" for key, value in (REQUIRED | values).items() if value]
+    (directory / "aulario.toml").write_text("\n".join(["[mail]", *lines]))
+    return load(directory / "aulario.toml", {}, {})
+
+
+@pytest.mark.parametrize(
+    ("values", "error"),
+    [
+        ({"relay": '"smtp.example.edu"'}, "mail.relay: must be a host and a port"),
+        ({"sender": '"Rooms <rooms@example.edu>"'}, "mail.sender: must be one address"),
+        ({"url": '"rooms.example.edu"'}, "mail.url: must be"),
+        ({"url": None}, "mail.url: is missing"),
+        ({"domain": '"@example.edu"'}, "mail.domain: must be"),
+        ({"user": '"rooms"'}, "mail.password_file: is missing"),
+        ({"user": '"a"', "password_file": '"b"', "security": '"none"'}, "mail.security: .* password unencrypted"),
+        ({"faculties.1": '"a@example.edu, b@example.edu"'}, "mail.faculties.1: must be one address"),
+        ({"faculties.Science": '"a@example.edu"'}, "mail.faculties: must be a table of faculty ids"),
+        ({"quiet_ms": "0"}, "mail.quiet_ms: must be"),
+    ],
+)
+def test_invalid_setting_is_refused_with_its_name(tmp_path, values, error):
+    with pytest.raises(ConfigError, match=error):
+        load_settings(tmp_path, values)
+
+
+def test_settings_survive_being_written(tmp_path):
+    values = {"user": '"rooms"', "password_file": '"password"', "enabled": "false", "faculties.3": '"a@example.edu"'}
+    config = load_settings(tmp_path, values)
+    (tmp_path / "aulario.toml").write_text(render_toml(config, tmp_path))
+    assert load(tmp_path / "aulario.toml", {}, {}) == config
+    assert (config.mail.url, config.mail.faculties) == ("https://rooms.example.edu", {3: "a@example.edu"})
