@@ -12,9 +12,10 @@ from ops.text.reasons import translated_reason
 from ops.text.requests import request_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from projections.rooms.domain.effects import effect_between
+from projections.rooms.domain.moment import Moment
 from projections.rooms.history.booking import DISMISSED, Step
 from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.request_schedules import schedule_of_booking
 
 
@@ -26,12 +27,14 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def step_in_words(step: Step, translate: Translations) -> list[str]:
-    """Return phrases for what a step changed, such as `Nogal 101 instead of Ceiba 102, October 14 to 23`."""
+def step_in_words(step: Step, translate: Translations, now: Moment | None = None) -> list[str]:
+    """Return phrases for what a step changed, such as `Nogal 101 instead of Ceiba 102, October 14 to 23`.
+
+    With `now`, they leave out the meetings that have ended by then.
+    """
     had_meetings, has_meetings = (booking.state == CONFIRMED or booking.past_placements for booking in step)
     if had_meetings and has_meetings:
-        # A net change may span new dates of the term, which are no change of the booking.
-        effect = effect_between(step.before.to_state()._replace(calendar=step.after.calendar), step.after.to_state())
+        effect = net_effect(step, now)
         # A missing or small room may be older than this step; a room that it took away is among the moves.
         phrases = list(effects_in_words(effect._replace(unplaced=None, over_capacity=()), translate))
         return [phrase for phrase in phrases if phrase != translate("effects.stays")] or phrases
@@ -47,10 +50,10 @@ def step_in_words(step: Step, translate: Translations) -> list[str]:
     return [translate(key, rooms=text or translate("effects.no_room"))]
 
 
-def step_sentences(step: Step, translate: Translations) -> list[str]:
+def step_sentences(step: Step, translate: Translations, now: Moment | None = None) -> list[str]:
     """Return `step_in_words` with capital letters, except where a phrase begins with the name of a room."""
     room_names = step.after.term.catalog_at(step.seq).names(sum(step.after.rooms, ()))
-    phrases = step_in_words(step, translate)
+    phrases = step_in_words(step, translate, now)
     return [phrase if phrase.startswith(room_names) else phrase[0].upper() + phrase[1:] for phrase in phrases]
 
 

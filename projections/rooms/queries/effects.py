@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, timedelta
 
-from projections.rooms.domain.effects import BookingEffect, BookingState, sort_effects
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
+from projections.rooms.domain.ended_meetings import meetings_ending_in, times_between
+from projections.rooms.domain.moment import Moment
 from projections.rooms.events import TermDated
 from projections.rooms.history.booking import Step
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -14,6 +16,26 @@ def effects_of_event(history: RequestHistory, seq: int, today: date | None = Non
     """Return the effect of event `seq` on each booking that it changed."""
     effects = [step.effect(today) for step in _steps_with_effect(history, seq)]
     return sort_effects([effect for effect in effects if not effect.is_empty])
+
+
+def net_effect(step: Step, now: Moment | None = None) -> BookingEffect:
+    """Compare a booking across any number of events. With `now`, leave out the meetings that have ended by then."""
+    # The events may include new dates of the term, which are no change of the booking.
+    before, after = step.before.to_state()._replace(calendar=step.after.calendar), step.after.to_state()
+    if now is not None:
+        before, after = without_ended_meetings(before, now), without_ended_meetings(after, now)
+    return effect_between(before, after)
+
+
+def without_ended_meetings(state: BookingState, now: Moment) -> BookingState:
+    calendar, hours = state.calendar, state.requirements.times
+    if calendar is None:
+        return state
+    if hours:
+        ended = meetings_ending_in(hours, times_between(Moment(calendar.first, 0), now, calendar))
+    else:
+        ended = calendar.days(None, now.day - timedelta(days=1))
+    return state._replace(released=state.released | ended)
 
 
 def booking_at(history: RequestHistory, row: int, seq: int) -> BookingState:
