@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms.clients.interrupts import defer_interrupts
-from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.principals import Principal
 from nodes.transport.curve import CurveSecurity
 from ops.services.server_requests import OPERATOR
 from ops.terminal.account import invoking_user_name
 from projections.rooms.domain.attribution import Attribution
+
+if TYPE_CHECKING:
+    from nodes.rooms.direct_client import DirectClient
 
 
 class Sender(NamedTuple):
@@ -59,6 +61,8 @@ def can_bypass_faculties(config: ClusterConfig) -> bool:
 @contextmanager
 def open_operator_sender(config: ClusterConfig) -> Iterator[Sender]:
     """Yield a sender that uses the operator's key and names the user's account. Raises KeysError."""
+    from nodes.rooms.direct_client import DirectClient  # slow, and most single requests go through a faculty
+
     with ExitStack() as stack:
         with defer_interrupts():  # the client's thread inherits the mask, and so leaves signals to this thread
             client = stack.enter_context(closing(DirectClient(config, OPERATOR)))
