@@ -11,7 +11,7 @@ from es.replication.fold import Fold
 from ops.services.imports.import_undo import plan_undo
 from ops.services.imports.term_for_import import read_import_history
 from ops.text.reasons import ROW_MISSING
-from ops.text.requests import describe_lifecycle_steps
+from ops.text.timeline import describe_lifecycle_steps
 from ops.text.translations import get_translations
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
@@ -147,7 +147,9 @@ def test_history_keeps_the_time_in_which_a_reinstated_booking_was_released(campu
         ("algebra", "added", OPERATOR),
     ]
     [lifecycle] = RequestQuery(history).find_by_id("algebra")
-    assert [step.sentence for step in describe_lifecycle_steps(history, lifecycle, get_translations("en"))][-2:] == [
+    assert [step.sentence for step in describe_lifecycle_steps(history, lifecycle.number, get_translations("en"))][
+        -2:
+    ] == [
         "Operator (ana) released the rooms: its row is no longer in the imported file",
         "Operator (ana) reinstated the booking: the import was undone",
     ]
