@@ -34,9 +34,9 @@ _SERVICES: Final[Mapping[str, Callable[[ServiceContext], ChatService]]] = {
 }
 
 
-def run_server(config: ClusterConfig, name: str) -> None:
+def run_server(config: ClusterConfig, name: str, *, advice: str = "") -> None:
     """Run the named chat server until SIGTERM or SIGINT. Raises the same errors as nodes.replication.server.run."""
-    server.run(config, name, application(config, config.server(name)))
+    server.run(config, name, application(config, config.server(name)), advice=advice)
 
 
 def application(config: ClusterConfig, own: ServerConfig) -> Application:

@@ -302,8 +302,10 @@ class Server:
         self._log_writer.close()
 
 
-def run(config: ClusterConfig, name: str, application: Application) -> None:
+def run(config: ClusterConfig, name: str, application: Application, *, advice: str = "") -> None:
     """Run the named server until SIGTERM (graceful shutdown) or SIGINT (immediate shutdown).
+
+    `advice` is logged once the server has started.
 
     Raises the errors of `open_log`, KeysError, TooFewDescriptors, LogContradicted, BindFailed, LogWriteFailed or
     Halted, each with a one-line message.
@@ -345,6 +347,8 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     logger().info(
         "server started", requests=server_config.requests, head=log.head().seq, epoch=server.replica.node.epoch
     )
+    if advice:
+        logger().info(advice)
     closers = exporter.close, server.close, authenticator.close, loop.close, context.term, log.close
     run_process(loop, server, *closers, is_ready=False)
     logger().info("server stopped")

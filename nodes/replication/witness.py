@@ -212,8 +212,8 @@ class WitnessProcess(Collector):
         yield ignored_messages_metric((drop_counts | ignored_counts).items())
 
 
-def run(config: ClusterConfig) -> None:
-    """Run the witness until SIGTERM or SIGINT.
+def run(config: ClusterConfig, *, advice: str = "") -> None:
+    """Run the witness until SIGTERM or SIGINT, and log `advice` once it has started.
 
     Raises LogMissing, LogDamaged, LogInUse, WrongCluster, LogWriteFailed, KeysError, TooFewDescriptors or BindFailed,
     each with a one-line message.
@@ -231,5 +231,7 @@ def run(config: ClusterConfig) -> None:
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     exporter = HttpExporter(host, port, status=shell.status, registry=build_registry(shell, authenticator.refusals))
     logger().info("witness started", endpoint=config.witness.endpoint, epoch=shell.status()["epoch"])
+    if advice:
+        logger().info(advice)
     run_process(loop, shell, exporter.close, shell.close, authenticator.close, loop.close, context.term, lock.release)
     logger().info("witness stopped")

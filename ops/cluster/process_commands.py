@@ -40,15 +40,15 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
     return config
 
 
-def _log_next_step(config: ClusterConfig, command: str, options: dict[str, Any]) -> None:
+def _next_step(config: ClusterConfig, command: str, options: dict[str, Any]) -> str:
     """Name the next command if a person started this process, and the whole cluster is on this machine."""
     is_supervised = options["parent"] is not None or "NOTIFY_SOCKET" in os.environ
     if is_supervised or len(list_machines(config)) > 1:
-        return
+        return ""
     from ops.cluster.next_step import describe_next_step
 
     cluster_flag = format_cluster_flag(options["directory"], options["config_file"])
-    logs.logger().info(describe_next_step(config, cluster_flag, starting=command))
+    return describe_next_step(config, cluster_flag, starting=command)
 
 
 @click.command()
@@ -77,15 +77,15 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
         )
         logs.logger().warning(message, set_aside=str(backup_path) if backup_path else None)
 
-    _log_next_step(config, f"server {name}", options)
+    advice = _next_step(config, f"server {name}", options)
     if config.application == CHAT:
         from nodes.chat.process import run_server
 
-        run_server(config, name)
+        run_server(config, name, advice=advice)
     else:
         from nodes.rooms.server import process
 
-        process.run(config, name)
+        process.run(config, name, advice=advice)
 
 
 @click.command()
@@ -114,8 +114,7 @@ def witness(rebuild: bool, **options: Any) -> None:
         message = "rebuilt from the servers' data" if is_rebuilt else "unchanged: no local server has a newer one"
         logs.logger().warning(f"register {message}", not_here=", ".join(absent) or "nobody")
 
-    _log_next_step(config, "witness", options)
-    process.run(config)
+    process.run(config, advice=_next_step(config, "witness", options))
 
 
 @click.command()
