@@ -146,6 +146,16 @@ def get_evolve_pair(machine: Machine) -> Callable[[Any, Event, Event, int, int],
     return type(machine).__dict__.get("evolve_pair")
 
 
+def has_short_deadlines(machine: Machine) -> bool:
+    """Return the result of a machine's optional method `has_short_deadlines(self)`, or else whether it has a deadline.
+
+    The kernel does not correct log time while this is true, so that the deadlines keep their length (R13). A machine
+    with deadlines that are days away needs the method, or its log time might never be corrected.
+    """
+    method = getattr(machine, "has_short_deadlines", None)
+    return machine.next_deadline() is not None if method is None else bool(method())
+
+
 class UnknownEvent(EsError):
     """The log contains an event that this software version does not know. The node must halt, not skip it."""
 

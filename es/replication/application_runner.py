@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from es.codec import BatchBuilder, BatchFull, BatchTooLarge, InvalidEvent, StoredEvent, new_tuple
 from es.exception_summary import summarize_exception
-from es.machine import Accepted, Event, ReadResult, Refused, get_evolve_pair
+from es.machine import Accepted, Event, ReadResult, Refused, get_evolve_pair, has_short_deadlines
 from es.replication import events
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, FAILED, ApplicationFailed, ClientAnswer, FailedStep
@@ -100,6 +100,17 @@ class ApplicationRunner:
                 self._report_failure(name, "due", error)
                 self._timers_suspended_until_us[name] = now_us + RETRY_US
         return None if earliest == _NEVER else earliest
+
+    def has_short_deadlines(self, now_us: int) -> bool:
+        """Return whether a deadline is pending that a correction of log time would distort."""
+        for name, machine in self._node.fold.machines.items():
+            try:
+                if now_us >= self._timers_suspended_until_us.get(name, 0) and has_short_deadlines(machine):
+                    return True
+            except Exception as error:  # noqa: BLE001 - application code can raise anything
+                self._report_failure(name, "due", error)
+                self._timers_suspended_until_us[name] = now_us + RETRY_US
+        return False
 
     def extend_deadlines(self, batch: BatchBuilder, by_us: int) -> None:
         """Postpone all deadlines and record that. If an application cannot, leave the deadlines as they are."""

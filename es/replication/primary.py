@@ -587,12 +587,12 @@ class PrimaryRole:
         return max(self.node.last_ts_us + 1, self.clock.ts_us(now))
 
     def _has_deadlines(self, now_us: int) -> bool:
-        return self._application_runner.next_deadline(now_us) is not None
+        return self._application_runner.has_short_deadlines(now_us)
 
     def _step_clock_if_behind(self, now: ClockReading) -> None:
         """Step log time forward if it is behind the wall clock. The step is logged like an outage (R13)."""
         step_us = self.clock.due_step_us(now)
-        # The clock is corrected only while no deadline is pending, so that holds keep their length.
+        # The clock is corrected only while no short deadline is pending, so that holds keep their length.
         if step_us and self._may_open_timer_batch(now.boot_us) and not self._has_deadlines(now.boot_us):
             self.clock.step_forward(step_us, now)
             self._pending_extension_us += step_us

@@ -202,6 +202,12 @@ _SHORTAGES: Final = Row(
             ranked=True,
         ),
         Panel(
+            "Pending requests",
+            "Requests for a room that await a coordinator's answer.",
+            COUNT,
+            (Query(f"max by (cluster) ({current('aulario_pending_requests')})", "requests"),),
+        ),
+        Panel(
             "Expired holds",
             "Proposals that no faculty answered in time, per step.",
             COUNT,

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
-from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, principal
+from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, principal
 from nodes.rooms.wire.request_types import REQUEST_TYPES
-from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ServerRequest
+from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ReleaseRequest, ServerRequest
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportStarted
+from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
-from projections.rooms.events import is_operator
+from projections.rooms.events import OPERATOR_ACTOR, is_operator
 
 PROGRAMS: Final = "programs"
 """Name of the listener on which a faculty serves its programs. It accepts only one message type."""
@@ -44,6 +45,16 @@ def acting_principal(peer: Principal, request: ServerRequest) -> Principal:
     return principal(attribution.role) if attribution is not None and attribution.role else peer
 
 
+def with_operator_role(peer: Principal | None, request: Any) -> Any:
+    """Add the role to an authorized request that an operator sent, because operators are exempt from a term's rules."""
+    attribution = request.attribution
+    if peer is None:  # without keys, only an operator's commands name an account
+        role = OPERATOR_ACTOR if attribution is not None and attribution.via == COMMAND and not attribution.role else ""
+    else:
+        role = str(peer) if peer.kind == "operator" and isinstance(request, Reserve | Answer) else ""
+    return request._replace(attribution=(attribution or Attribution())._replace(role=role)) if role else request
+
+
 def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: int | None) -> str | None:
     """Return the reason why a client may not send this request to a server, or None if it may.
 
@@ -69,6 +80,9 @@ def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: in
         return str(error)[:TEXT_CHARS_MAX]
     if role == Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") and isinstance(request, Reserve | Answer):
         return None
+    if role == REQUESTER:  # the primary checks the owner and the effect
+        is_allowed = isinstance(request, Reserve | Answer | ReleaseRequest | PlacementsRequest)
+        return None if is_allowed else f"a requester may not {REQUEST_TYPES[type(request)].action}"
     if role.kind == "web":
         return f"{role} is not a role"
     return _why_not_permitted(role, request, faculty_id)

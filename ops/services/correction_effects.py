@@ -28,7 +28,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.planning.correction_preview import preview_change
+from projections.rooms.planning.correction_preview import RejectedRequest, preview_change
 from projections.rooms.queries.effects import current_booking, effects_of_event
 
 ALTERNATIVES_MAX: Final = 8
@@ -46,6 +46,7 @@ class DryRun(NamedTuple):
     answer: TermChangeResult | Result
     effects: Sequence[BookingEffect]
     alternatives: Mapping[SectionKey, Sequence[Room]]
+    rejected_requests: Sequence[RejectedRequest] = ()
 
     @property
     def refusal(self) -> Result | None:
@@ -56,16 +57,18 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
     """Try a command on `state`. This may change it, so it must be a copy that the caller has rebuilt from the log."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    answer, effects = preview_change(machine, command, None if now is None else now.day)
+    preview = preview_change(machine, command, None if now is None else now.day, now)
+    answer, effects, rejected_requests = preview.answer, preview.effects, preview.rejected_requests
     reported_keys = _sections_always_reported(command)
     effects = [
         with_altered_past(effect, now) for effect in effects if not effect.is_empty or effect.key in reported_keys
     ]
     unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
     if not unplaced_by_section or not isinstance(command, CorrectPlacements):
-        return DryRun(answer, effects, {})
-    if isinstance(decision := machine.decide(command, now_us=0), Accepted):
-        machine.evolve(decision.events[0], state.seq + 1, 0)
+        return DryRun(answer, effects, {}, rejected_requests)
+    if isinstance(decision := machine.decide_at(command, 0, now), Accepted):
+        for seq, event in enumerate(decision.events, start=state.seq + 1):
+            machine.evolve(event, seq, 0)
     term, alternatives = machine.inventory.terms[command.term], {}
     free_rooms, catalog = FreeRooms(term), term.catalog
     for faculty_id, transaction_id in unplaced_by_section.keys() & {change[:2] for change in command.changes}:
@@ -76,7 +79,7 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
         rooms = (catalog.rooms[position] for position in positions_in(free_mask))
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
         alternatives[faculty_id, transaction_id] = usable[:ALTERNATIVES_MAX]
-    return DryRun(answer, effects, alternatives)
+    return DryRun(answer, effects, alternatives, rejected_requests)
 
 
 def applied_effects(

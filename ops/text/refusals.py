@@ -7,13 +7,17 @@ faculties do not forward them; in that case they are recovered from the English 
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from ops.text.dates import date_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
+from projections.rooms.domain import term_rules
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
+from projections.rooms.domain.term_calendar import parse_date
 
 ENGLISH: Final = "en"
 _OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
@@ -35,6 +39,8 @@ _LEGACY_PATTERNS: Final = {
 
 def translate_refusal(reason: str | None, translate: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
+    if isinstance(reason, DetailedReason) and reason.code in term_rules.VIOLATION_TEXTS:
+        return violation_in_words(reason.code, reason.values, translate)
     if reason is None or translate.language == ENGLISH:
         return reason or ""
     if isinstance(reason, DetailedReason):
@@ -43,6 +49,17 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
         if match := re.fullmatch(pattern, reason):
             return _translate_reason_code(code, _parse_legacy_values(match), translate)
     return ""
+
+
+def violation_in_words(rule: str, values: Mapping[str, Any], translate: Translations) -> str:
+    """Describe a `RuleViolation` for a page. Its English text names the option of a command instead."""
+    if rule == term_rules.TERM_NOT_OPEN:
+        return translate(f"details.{rule}_{values['open_to']}")
+    if rule == term_rules.OUTSIDE_HOURS:
+        values = {"hours": hours_in_words(parse_meeting_times(values["hours"]), translate)}
+    elif rule == term_rules.PAST_LOCKED:
+        values = {"date": date_in_words(parse_date(values["date"]), translate)}
+    return translate(f"details.{rule}", **values)
 
 
 def _parse_legacy_values(match: re.Match[str]) -> ReasonValues:
@@ -66,6 +83,8 @@ def _translate_reason_code(code: str, values: ReasonValues, translate: Translati
                     restrict_to_weeks(parse_meeting_times(hours), parse_week_ranges(weeks)), translate
                 )
                 return translate("details.no_other_then", program=program, room=room, when=times_text)
+        case ReasonCode.ROOM_TAKEN | ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program, "request": request}:
+            return translate("details.held_for_request", room=room, program=program, request=request)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return translate("details.not_free", room=room, program=program)
         case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:

@@ -40,6 +40,9 @@ OVERTAKEN: Final = "OVERTAKEN"
 SIMILAR_NAME: Final = "SIMILAR_NAME"
 REPEATED: Final = "REPEATED"
 FORBIDDEN: Final = "FORBIDDEN"
+RULE_VIOLATION: Final = "RULE_VIOLATION"
+"""A term's rule forbids the command. The reason is a `DetailedReason` for a `term_rules.RuleViolation`."""
+
 BUSY: Final = "BUSY"
 """A limit has been reached temporarily. Retry later."""
 
@@ -140,14 +143,18 @@ def _requirements_identity_as_sent(requirements: Requirements) -> tuple[Any, ...
 _FIT_INDEX: Final = Reserve._fields.index("fit")
 
 
-@added_fields("attribution")
+@added_fields("attribution", later=[("reason",)])
 class Answer(NamedTuple):
-    """Accept or reject proposed rooms. Without `faculty_id`, the transaction id must be unique across faculties."""
+    """Accept or reject proposed rooms. Without `faculty_id`, the transaction id must be unique across faculties.
+
+    `reason` is required to reject a requester's pending request, and ignored otherwise.
+    """
 
     transaction_id: str
     faculty_id: int | None
     accept: bool
     attribution: Attribution | None = None
+    reason: str = ""
 
 
 @added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo")])
@@ -393,6 +400,23 @@ class SetTermDates(NamedTuple):
     attribution: Attribution | None = None
 
 
+class SetTermRules(NamedTuple):
+    """Set or change the rules of a term (`term_rules.TermRules`), opening it if necessary. None keeps a value."""
+
+    transaction_id: str
+    term: str
+    actor: str
+    open_to: str | None = None
+    hours: Hours | None = None
+    lock_past: bool | None = None
+    request_rooms: tuple[str, ...] | None = None
+    without_approval: tuple[str, ...] | None = None
+    notice_hours: int | None = None
+    answer_days: int | None = None
+    pending_max: int | None = None
+    attribution: Attribution | None = None
+
+
 class RaiseAlert(NamedTuple):
     """Record an alert raised by the server, such as an overload (requirement A13).
 
@@ -413,6 +437,7 @@ Command = (
     | Correct
     | CorrectPlacements
     | SetTermDates
+    | SetTermRules
     | RaiseAlert
 )
 

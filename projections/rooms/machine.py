@@ -22,17 +22,29 @@ from projections.rooms.commands import (
     Release,
     Reserve,
     SetTermDates,
+    SetTermRules,
 )
-from projections.rooms.decisions import administration, corrections, open_term, reinstatement, reserve, term_dates
+from projections.rooms.decisions import (
+    administration,
+    corrections,
+    open_term,
+    reinstatement,
+    reserve,
+    term_dates,
+    term_rules,
+)
 from projections.rooms.decisions.attributed_commands import decide_attributed
+from projections.rooms.decisions.callers import identify_caller
 from projections.rooms.decisions.directory_changes import decide_directory_change
 from projections.rooms.decisions.reserve import DecisionSettings
+from projections.rooms.decisions.rule_enforcement import decide_under_rules, find_term_with_rules
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.events import NAME as NAME
 from projections.rooms.events import with_moment
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
@@ -81,18 +93,31 @@ class RoomsMachine:
 
     def decide(self, command: Any, now_us: int) -> Decision:
         """Decide a command without modifying the state. Invalid values are refused, never raised."""
-        directory = self.inventory.directory
-        if getattr(command, "attribution", None) is not None:
-            decision = decide_attributed(directory, command, now_us, self._decide)
-        elif type(command) is Reserve or type(command) is Answer:
-            # Programs send these by the thousand. They change no earlier booking, so their events stay short.
+        state, kind = self.inventory, type(command)
+        # Programs send these by the thousand. Without rules to check, their events need no stamp and stay short.
+        is_plain = (kind is Reserve or kind is Answer) and command.attribution is None
+        if is_plain and not (state.terms_with_rules and find_term_with_rules(state, command)):
             return self._decide(command, now_us)
+        return self.decide_at(command, now_us, None)
+
+    def decide_at(self, command: Any, now_us: int, moment: Moment | None) -> Decision:
+        """Like `decide`, but at a given local time instead of that of `now_us`. Previews have no log time."""
+        state, attribution = self.inventory, getattr(command, "attribution", None)
+        moment = moment or Moment.of(self._local_time(now_us))
+        term = find_term_with_rules(state, command) if state.terms_with_rules else None
+        decide: Callable[[Any, int], Decision] = self._decide
+        stamp_fields = {}
+        if term is not None or (attribution is not None and attribution.role == REQUESTER_ROLE):
+            caller = identify_caller(state.directory, command)
+            decide = partial(decide_under_rules, state, self.settings, term, caller, moment, self._decide)
+            stamp_fields = {"role": caller.role, "owner": caller.owner}
+        if attribution is None:
+            decision = decide(command, now_us)
         else:
-            decision = self._decide(command, now_us)
-        if directory.format_level < MOMENTS_LEVEL or not isinstance(decision, Accepted):
+            decision = decide_attributed(state.directory, command, now_us, decide)
+        if state.directory.format_level < MOMENTS_LEVEL or not isinstance(decision, Accepted):
             return decision
-        moment = Moment.of(self._local_time(now_us))
-        return replace(decision, events=[with_moment(event, moment) for event in decision.events])
+        return replace(decision, events=[with_moment(event, moment, **stamp_fields) for event in decision.events])
 
     def _decide(self, command: Any, now_us: int) -> Decision:
         match command:
@@ -112,9 +137,11 @@ class RoomsMachine:
             case OpenTerm():
                 return open_term.open_term(self.inventory, self.settings, command)
             case Correct() | CorrectPlacements():
-                return corrections.decide_correction(self.inventory, self.settings, command)
+                return corrections.decide_correction(self.inventory, self.settings, command, now_us)
             case SetTermDates():
                 return term_dates.set_term_dates(self.inventory, self.settings, command)
+            case SetTermRules():
+                return term_rules.set_term_rules(self.inventory, self.settings, command)
             case ChangeDirectory():
                 return decide_directory_change(self.inventory, self.settings.bounds, command, now_us)
             case RaiseAlert():
@@ -132,6 +159,10 @@ class RoomsMachine:
     def next_deadline(self) -> int | None:
         """Return the log time (µs) at which the next unanswered proposal expires, or None."""
         return self.inventory.holds.next_deadline_us()
+
+    def has_short_deadlines(self) -> bool:
+        """Return whether a hold other than a pending request is waiting. See `es.machine.has_short_deadlines`."""
+        return len(self.inventory.holds) > self.inventory.holds.request_count
 
     def due(self, now_us: int, events_max: int) -> Sequence[Event]:
         """Return up to `events_max` Expired events for overdue proposals, earliest deadline first (requirement A9)."""

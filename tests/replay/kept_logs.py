@@ -52,7 +52,7 @@ from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
 from tests.replay.activated_history import add_activated_history
-from tests.replay.second_level_history import add_second_level_history
+from tests.replay.second_level_history import add_requests_history, add_second_level_history
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
@@ -133,6 +133,7 @@ def full_history() -> Driver:
     cancel_bookings(driver)
     add_activated_history(driver)
     add_second_level_history(driver)
+    add_requests_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

@@ -248,6 +248,11 @@ class ServerMetrics(Collector):
         terms = list(application.inventory.terms.values())
         yield self._room_gauges(terms)
         yield _quota_usage_gauge(application, terms)
+        yield GaugeMetricFamily(
+            "aulario_pending_requests",
+            "Requesters' requests that await an answer. Every server counts them, so take the maximum.",
+            value=application.inventory.holds.request_count,
+        )
 
     def _room_gauges(self, terms: list[Term]) -> GaugeMetricFamily:
         """Count rooms by state.

@@ -30,6 +30,7 @@ from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -233,6 +234,22 @@ class DatesRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
+class RulesRequest(NamedTuple):
+    """A request to set the rules of a term (wire type REG). See `projections.rooms.commands.SetTermRules`."""
+
+    transaction_id: str
+    term: str
+    open_to: str | None = None
+    hours: Hours | None = None
+    lock_past: bool | None = None
+    request_rooms: tuple[str, ...] | None = None
+    without_approval: tuple[str, ...] | None = None
+    notice_hours: int | None = None
+    answer_days: int | None = None
+    pending_max: int | None = None
+    attribution: Attribution | None = None
+
+
 @added_fields("days")
 class TermChangeReply(NamedTuple):
     """The reply to a successful request to open, date or correct a term (wire type HEC).
@@ -290,7 +307,7 @@ UNREADABLE_WHYS.
 """
 
 Malformed: TypeAlias = InvalidMessage | DroppedMessage
-TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest
+TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest | RulesRequest
 RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
 ServerRequest: TypeAlias = Reserve | Answer | RegistrarRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res

@@ -17,6 +17,7 @@ from nodes.rooms.wire.messages import (
     ReinstateRequest,
     ReleaseRequest,
     Res,
+    RulesRequest,
     TermChangeReply,
 )
 from projections.rooms.commands import ACCEPTED, BAD_FIELD, RELEASED, Amendment, Days, Proposal, Reserve
@@ -34,7 +35,7 @@ def needs_new_release(request: AnyMessage) -> bool:
     match request:
         case ProgramRequest(fit=Requirements() as requirements) | Reserve(fit=Requirements() as requirements):
             return bool(requirements.first or requirements.last or requirements.dates)
-        case DirectoryRequest():
+        case DirectoryRequest() | RulesRequest():
             return True
         case ReleaseRequest():
             return bool(request.first or request.at is not None or request.is_undo)

@@ -13,6 +13,7 @@ from nodes.rooms.wire.messages import (
     PlacementsRequest,
     ReinstateRequest,
     ReleaseRequest,
+    RulesRequest,
 )
 from projections.rooms import commands
 from projections.rooms.directory.commands import ChangeDirectory
@@ -44,5 +45,6 @@ REQUEST_TYPES: Final[dict[type[Any], RequestType]] = {
     CorrectRequest: RequestType(commands.Correct, "correct", "change room allocations"),
     PlacementsRequest: RequestType(commands.CorrectPlacements, "correct", "change room allocations"),
     DatesRequest: RequestType(commands.SetTermDates, "open", "set the dates of a term", operators_only=True),
+    RulesRequest: RequestType(commands.SetTermRules, "open", "set the rules of a term", operators_only=True),
     DirectoryRequest: RequestType(ChangeDirectory, "directory", "change the directory"),
 }

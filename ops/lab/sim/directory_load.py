@@ -2,6 +2,7 @@
 
 The interfaces race to redeem the same links and to import the same term, and use grants after their revocation.
 They raise the format level after the first round, and then also release and reinstate bookings in a term with dates.
+In a term with rules, they race to answer each other's requests.
 """
 
 from __future__ import annotations
@@ -21,23 +22,29 @@ from ops.lab.sim.small_rooms_config import MONDAY
 from projections.rooms.commands import (
     ACCEPTED,
     BUSY,
+    INVALID,
+    Answer,
+    CorrectPlacements,
     OpenTerm,
+    Proposal,
     Reinstate,
     Release,
     Reserve,
     Result,
     SetTermDates,
+    SetTermRules,
     TermChangeResult,
 )
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import LINK, Grant, grant_id_of
-from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_rules import EVERYONE, REQUESTER_ROLE
 from projections.rooms.events import faculty_actor
 
 Script: TypeAlias = Generator[Any, Result, None]
@@ -45,7 +52,10 @@ Script: TypeAlias = Generator[Any, Result, None]
 
 ADDED_FACULTY = FACULTIES + 1
 DATED_TERM = "dated term"
+RULED_TERM = "term with rules"
+PENDING = "PENDING"
 MAIL_LEASE_MS = 500
+SEMINAR_ROOM = Room("seminar room", CLASSROOM, "annex", 20)
 SMALL_ROOM = Room("small room", CLASSROOM, "annex", 10)
 
 
@@ -62,6 +72,8 @@ class DirectoryLoad(RoomsLoad):
         self._request_ids = count()
         self._sessions_by_link: dict[str, str] = {}
         """The session that each link began."""
+        self._request_outcomes: dict[str, tuple[Result, int | None]] = {}
+        self._latest_request_id = ""
 
     def start(self, cluster: SimulatedCluster) -> None:
         super().start(cluster)
@@ -77,6 +89,8 @@ class DirectoryLoad(RoomsLoad):
         if client is None:
             super().receive(waiter, answer, node, seq)
             return
+        if isinstance(answer, Proposal):
+            answer = Result(answer.transaction_id, PENDING)
         if isinstance(answer, TermChangeResult):
             answer = Result(answer.transaction_id, ACCEPTED)
         if isinstance(answer, Refusal) or answer.code == BUSY:
@@ -86,6 +100,10 @@ class DirectoryLoad(RoomsLoad):
             first_session = self._sessions_by_link.setdefault(change.grant_id, change.session_hash)
             if first_session != change.session_hash:
                 raise InvariantViolation("I5", f"the link {change.grant_id} began two sessions")
+        if isinstance(command, Answer) and answer.status != INVALID:
+            first_outcome = self._request_outcomes.setdefault(command.transaction_id, (answer, seq))
+            if first_outcome != (answer, seq):
+                raise InvariantViolation("I5", f"{command} got {answer} after {first_outcome}")
         # With `at`, a reinstatement ends with a correction, and the reply names that event.
         if isinstance(command, Release | Reinstate) and command.at is None and seq is not None:
             self.journal.record_receipt(seq, "Released" if isinstance(command, Release) else "Reinstated", command)
@@ -147,7 +165,35 @@ class DirectoryLoad(RoomsLoad):
             seq = self._answered_seqs[name]
             position = events.MailPositionSaved("simulated", str(-name), MAIL_LEASE_MS, seq, seq, is_finished=True)
             yield build_change_command(position)
+            yield from self._generate_request_commands(name)
             yield from self._generate_undo_commands(name)
+
+    def _generate_request_commands(self, name: int) -> Script:
+        """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
+        yield OpenTerm("open with rules", RULED_TERM, (SEMINAR_ROOM,), REGISTRAR)
+        yield SetTermDates("dates with rules", RULED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
+        yield SetTermRules("rules", RULED_TERM, REGISTRAR, EVERYONE, lock_past=True)
+        for _ in range(3):
+            number = next(self._request_ids)
+            meeting = str(MONDAY + timedelta(number % 50)), 600, 660
+            request = Reserve(f"web-{number}", ADDED_FACULTY, "", 0, "talk", RULED_TERM, 1, 0, by_name=True)
+            lecturer = Attribution("lecturer", PROXY, role=REQUESTER_ROLE)
+            self._latest_request_id = request.transaction_id
+            yield request._replace(fit=Requirements(dates=(meeting,)), planned=SEMINAR_ROOM.id, attribution=lecturer)
+            approval = Answer(self._latest_request_id, ADDED_FACULTY, accept=True)
+            yield approval  # as a program would send it; the audit reports it if the primary accepts it
+            coordinator = Attribution(f"coordinator {-name}", PROXY, role=faculty_actor(ADDED_FACULTY))
+            day = meeting[0]
+            yield self.random.choice(
+                (
+                    approval._replace(attribution=coordinator),
+                    approval._replace(attribution=coordinator, accept=False, reason="exam week"),
+                    approval._replace(attribution=lecturer, accept=False),
+                    CorrectPlacements(
+                        f"close-{number}", RULED_TERM, REGISTRAR, "flood", (SEMINAR_ROOM.id,), first=day, last=day
+                    ),
+                )
+            )
 
     def _generate_undo_commands(self, name: int) -> Script:
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""

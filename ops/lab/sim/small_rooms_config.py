@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import date, timedelta
 
+from es.machine import has_short_deadlines
 from es.testing.cluster import SimulatedCluster
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.limits import Quotas
@@ -59,4 +60,5 @@ def create_joined_rooms_machine() -> RoomsMachine:
 def has_no_held_rooms(cluster: SimulatedCluster) -> bool:
     """Return whether no serving primary has rooms on hold for an unanswered proposal."""
     replicas = [cluster.nodes[name].replica for name in cluster.serving_primaries()]
-    return all(replica is None or replica.node.fold.next_deadline() is None for replica in replicas)
+    machines = (machine for replica in replicas if replica for machine in replica.node.fold.machines.values())
+    return not any(map(has_short_deadlines, machines))

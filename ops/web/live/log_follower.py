@@ -47,7 +47,7 @@ WAKE_INTERVAL_S: Final = 0.01
 RETRY_S: Final = 5.0
 """The delay before reopening an unreadable log, which may have been repaired in the meantime."""
 
-TERM_EVENTS: Final = frozenset({"TermOpened", "TermRelisted", "TermDated", "TermClosed", "Corrected"})
+TERM_EVENTS: Final = frozenset({"TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "TermClosed", "Corrected"})
 """The events that change a term without belonging to one request."""
 
 

@@ -14,7 +14,9 @@ from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
-_CHANGES: Final = frozenset(("Released", "Reinstated", "Corrected", "TermDated", "TermRelisted", "TermClosed"))
+_CHANGES: Final = frozenset(
+    ("Released", "Reinstated", "Corrected", "TermDated", "TermRulesSet", "TermRelisted", "TermClosed")
+)
 
 _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
@@ -24,6 +26,7 @@ _LEVELS: Final = {
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
     ("Released", 3): 2,
+    ("TermRulesSet", 1): 2,
 }
 """The format level of each event type and version that needs one."""
 
@@ -76,6 +79,13 @@ class CheckedDirectory:
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
 
+    def is_coordinator(self, stamp: events.Stamp, faculty: str) -> bool:
+        """Return whether an event names a person or token that may answer the requests of this faculty."""
+        attribution = Attribution(*stamp.attribution)
+        grant = self._grants.get(attribution.grant_id)
+        has_role = stamp.role == "operator" or grant is None or any(key[0] == faculty for key in grant.keys)
+        return bool(attribution.name) and has_role
+
     def _check_moment(self, entry: LogEntry) -> None:
         if entry.actor == events.SYSTEM_ACTOR:
             return
@@ -106,6 +116,8 @@ class CheckedDirectory:
         principals = {principal for principal, _ in self._grants[grant_id].keys}
         if any(map(events.is_operator, principals)):
             return True
+        if (stamp := events.stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
+            return stamp.role in principals
         if isinstance(record, directory.GrantsRevoked):
             return bool(principals) and set(record.grant_ids) == {grant_id}
         if isinstance(record, directory.ImportStarted):

@@ -19,6 +19,7 @@ from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
 from projections.rooms.audit import date_rules
 from projections.rooms.audit.checked_directory import CheckedDirectory
+from projections.rooms.audit.checked_rules import CheckedRules, RuledEvent
 from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
 from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, expected_log_facts, format_transaction
 from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
@@ -175,6 +176,7 @@ class _Term:
     """Current room names by former name."""
     dated: DatedOccupancy | None = None
     """Replaces `free`, `closed` and `shared` once the term has dates, a schedule or a correction in version 2."""
+    rules: CheckedRules | None = None
 
     def active_allocations(self) -> list[_Allocation]:
         return [*self.held.values(), *self.confirmed.values()]
@@ -215,7 +217,7 @@ def check_rooms(
 
     Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
     rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit, reference,
-    activation, moment, grant, import and program.
+    activation, moment, grant, import, program, role, term-rules and request.
 
     With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
     the logs of older releases may fail it.
@@ -255,6 +257,7 @@ class RoomsChecker:
         self._directory = CheckedDirectory(self._report_violation)
         self._receipts = receipts
         self._term_opened_seq = 0
+        self._has_rules = False
         self._has_dated_events = False
         """Whether the log has `Reserved` or `Denied` 6, `Released` 2 or `Corrected` 3.
 
@@ -270,10 +273,14 @@ class RoomsChecker:
             if entry.application == NAME:
                 record = record_of(entry)
                 self._directory.check(entry, record, batch.ts_us)
+                logged_entry = entry
                 if entry.version > events.ATTRIBUTED:
                     entry = entry._replace(version=entry.version % events.ATTRIBUTED)
                 try:
-                    self._apply(record, entry, batch)
+                    if self._has_rules:
+                        self._apply_under_rules(record, entry, batch, events.stamp_of(logged_entry))
+                    else:
+                        self._apply(record, entry, batch)
                 except (KeyError, IndexError) as error:
                     self._report_violation(
                         "reference", f"{entry.type} refers to {error}, which no earlier event defines"
@@ -294,6 +301,42 @@ class RoomsChecker:
         terms = {term.name: term.dated for term in self._terms.values() if term.dated is not None}
         return list(islice(collisions_between(terms), VIOLATIONS_MAX))
 
+    def _apply_under_rules(
+        self, record: events.Record, entry: LogEntry, batch: Batch, stamp: events.Stamp | None
+    ) -> None:
+        """Apply an event and, if its term has rules, check what it did to each booking."""
+        term, transactions = self._changed_transactions(record, entry)
+        if term is None or term.rules is None:
+            self._apply(record, entry, batch)
+            if stamp is not None and stamp.role == "requester":
+                self._report_violation("role", f"{entry.type} was caused by a requester in a term without rules")
+            return
+        before = {transaction: term.rules.copy_of(transaction) for transaction in transactions}
+        self._apply(record, entry, batch)
+        if entry.actor == events.SYSTEM_ACTOR:
+            return  # an expiry
+        if stamp is None or stamp.role not in ("operator", "faculty", "requester"):
+            self._report_violation("role", f"{entry.type} records no role, although its term has rules")
+            return
+        event = RuledEvent(record, stamp, self._directory.is_coordinator(stamp, entry.actor))
+        for transaction, booking in before.items():
+            term.rules.check(event, transaction, booking, term.rooms.labels)
+
+    def _changed_transactions(self, record: Any, entry: LogEntry) -> tuple[_Term | None, list[Transaction]]:
+        if type(record) is events.Corrected:
+            items = (*record.changes, *record.amendments)
+            return self._terms[record.number], [(item[0], transaction_id_of(item[1])) for item in items]
+        if type(record) not in _TRANSACTION_EVENTS:
+            return None, []
+        transaction = record.faculty_id, transaction_id_of(entry.request_id)
+        is_new = type(record) in (events.Reserved, events.Denied)
+        return self._terms[record.term] if is_new else self._term_by_transaction[transaction], [transaction]
+
+    def _set_rules(self, term: _Term, record: events.TermRulesSet) -> None:
+        self._has_rules = True
+        term.rules = term.rules or CheckedRules(record, self._dated_occupancy(term), self._report_violation)
+        term.rules.rules = record
+
     def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
         if not self._is_authorized(entry, record):
             self._report_violation("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
@@ -313,6 +356,9 @@ class RoomsChecker:
             case events.TermDated():
                 self._terms[record.number].reinstatable.clear()
                 self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._has_dated_events)
+                self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
+            case events.TermRulesSet():
+                self._set_rules(self._terms[record.number], record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
                 term = self._terms[record.number]
@@ -792,7 +838,7 @@ def _may_cause(actor: str, record: Any) -> bool:
     if type(record) in _FACULTY_EVENTS:
         return actor == events.faculty_actor(record.faculty_id)
     match record:
-        case events.TermClosed() | events.TermRelisted() | events.TermDated():
+        case events.TermClosed() | events.TermRelisted() | events.TermDated() | events.TermRulesSet():
             return events.is_operator(actor)
         case events.Corrected():
             is_own_release = all(

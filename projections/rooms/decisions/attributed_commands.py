@@ -37,21 +37,23 @@ def decide_attributed(
     attribution: Attribution = command.attribution
     if not directory.is_active:  # older servers may still run, so the attribution is not logged
         if attribution.grant_id:
-            return _refusal(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+            return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
         return decide(command, now_us)
     if attribution.grant_id:
         grant = directory.grants.get(attribution.grant_id)
         if grant is None or not _is_grant_usable(grant, now_us):
-            return _refusal(command, INVALID_GRANT, "the link or token is unknown, expired or revoked; get a new one")
+            return refuse_command(
+                command, INVALID_GRANT, "the link or token is unknown, expired or revoked; get a new one"
+            )
         if not _is_within_scope(grant, attribution.role, command):
-            return _refusal(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
+            return refuse_command(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
         attribution = attribution._replace(name=grant.name, via=grant.kind)
     decision = decide(command, now_us)
     if not isinstance(decision, Accepted):
         return decision
     # A superseded import still gets the answers to its retries, and may free the rooms that it holds.
     if attribution.import_id in directory.superseded_imports and not (type(command) is Answer and not command.accept):
-        return _refusal(command, SUPERSEDED, _SUPERSEDED_REASON)
+        return refuse_command(command, SUPERSEDED, _SUPERSEDED_REASON)
     return replace(decision, events=[with_attribution(event, attribution) for event in decision.events])
 
 
@@ -84,7 +86,7 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
     return isinstance(command, Reserve | Answer) and f"program:{faculty_id}/*" in grant.principals
 
 
-def _refusal(command: Any, code: str, reason: str) -> ReadResult:
+def refuse_command(command: Any, code: str, reason: str) -> ReadResult:
     if isinstance(command, CloseTerm):
         return ReadResult(TermResult(command.term, INVALID, code, truncate_reason(reason)))
     return ReadResult(invalid_result(command.transaction_id, code, truncate_reason(reason)))

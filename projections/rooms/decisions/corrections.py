@@ -10,8 +10,8 @@ from typing import Any
 
 import msgpack
 
-from es.limits import ENTRY_BYTES_MAX
-from es.machine import Accepted, Decision, ReadResult, Refused
+from es.limits import DECISION_EVENTS_MAX, ENTRY_BYTES_MAX
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import (
@@ -40,22 +40,27 @@ from projections.rooms.decisions.requested_changes import (
     position_of,
 )
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result
-from projections.rooms.decisions.room_users import RoomUser, users_in_other_terms
+from projections.rooms.decisions.results import expiry_event, rejection_event
+from projections.rooms.decisions.room_users import RoomUser, requests_in_closed_rooms, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
-from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.decisions.scratch_occupancy import describe_occupant, program_or_title, section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, ROOM_CLOSED, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.state import outcomes
+from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 
-def decide_correction(state: WriteModel, settings: DecisionSettings, command: Correct | CorrectPlacements) -> Decision:
+def decide_correction(
+    state: WriteModel, settings: DecisionSettings, command: Correct | CorrectPlacements, now_us: int = 0
+) -> Decision:
     """Decide a room correction, applying either all of it or nothing.
 
     A retry with the same command id gets the first reply, even if it lists different changes (requirement A10). The
@@ -82,7 +87,8 @@ def decide_correction(state: WriteModel, settings: DecisionSettings, command: Co
         )
         return ReadResult(invalid_result(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
-        event = _Correction(state, open_term, command).build_event()
+        correction = _Correction(state, open_term, command)
+        event = correction.build_event()
     except CorrectionRefused as error:
         code, message = error.args
         return ReadResult(Result(transaction_id, commands.INVALID, code, truncate_reason(message)))
@@ -91,7 +97,16 @@ def decide_correction(state: WriteModel, settings: DecisionSettings, command: Co
     if (refusal := find_exceeded_correction_quota(state, settings.bounds, actor, event)) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, event.changes))
-    return Accepted((events.correction_event(event, actor, request_id),), reply)
+    endings = [_end_request(state, hold, reason, now_us) for hold in correction.displaced_requests.values()]
+    return Accepted((*endings, events.correction_event(event, actor, request_id)), reply)
+
+
+def _end_request(state: WriteModel, hold: Hold, reason: str, now_us: int) -> Event:
+    """Return the event that ends a pending request whose room is closed."""
+    if now_us >= state.holds.deadline_us(hold):
+        return expiry_event(hold)
+    # Its term has rules, so the event needs a role even if the closure's term has none.
+    return events.with_stamp(rejection_event(hold, Rejection(ROOM_CLOSED, reason)), role=OPERATOR_ROLE)
 
 
 def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[Change | PlacementChange, ...]:
@@ -134,10 +149,16 @@ class _Correction:
         if isinstance(command, Correct) and not all(change.room for change in command.changes):
             raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
         self._requested_changes = RequestedChanges(state, term, self._command)
+        self.displaced_requests: dict[TransactionKey, Hold] = {}
+        """The pending requests that its closures reject, in this term and in overlapping ones."""
 
     def build_event(self) -> events.Corrected:
         requested_changes, event = self._requested_changes, self._build_closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
+        self.displaced_requests = requests_in_closed_rooms(self._state, self._term, closures)
+        if len(self.displaced_requests) >= DECISION_EVENTS_MAX:
+            message = f"the closure would reject {len(self.displaced_requests)} requests; close fewer rooms at once"
+            raise CorrectionRefused(commands.BAD_FIELD, message)
         free_rooms = self._occupancy_without_affected(closures)
         self._keep_rooms(free_rooms)
         self._apply_closures(free_rooms, event, closures)
@@ -245,6 +266,9 @@ class _Correction:
         free_rooms = FreeRooms(self._term)
         for key in self._requested_changes.sections:
             free_rooms.vacate(self._state, key)
+        for key, hold in self.displaced_requests.items():
+            if hold.term is self._term:
+                free_rooms.vacate_rooms(key, hold.rooms.mask, hold.rooms.hours)
         for room in closures:
             free_rooms.reopen(room)
         return free_rooms
@@ -389,6 +413,8 @@ class _Correction:
             return
         room = self._catalog.ids[position]
         for user in chain(*(self._room_users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
+            if user.transaction in self.displaced_requests:
+                continue
             if user.times.overlaps(new_times) and (user.transaction or not is_closure):
                 day = str(calendar.occurrences(user.times & new_times)[0].day)
                 program = truncate_reason(section_name(self._state, user.transaction)) if user.transaction else ""
@@ -415,7 +441,7 @@ class _Correction:
             return
         room, wanted_times = self._catalog.ids[position], free_rooms.effective_times(times, hours)
         for allocation, other, placed_times in self._state.occupants(self._term):
-            if not self._catalog.bits[other] & blocked_rooms:
+            if not self._catalog.bits[other] & blocked_rooms or allocation[:2] in self.displaced_requests:
                 continue
             staying_times, own_hours = placed_times, allocation.hours
             if (
@@ -429,9 +455,9 @@ class _Correction:
                 ALWAYS in (times, staying_times)
                 or free_rooms.effective_times(staying_times, own_hours).overlaps(wanted_times)
             ):
-                program = self._state.programs[allocation.faculty_id, allocation.program_id]
-                text = truncate_reason(f"room {room} is not free: {allocation.occupancy_phrase} {program}")
-                values = {"room": room, "program": program}
+                occupant, values = describe_occupant(self._state, allocation)
+                text = truncate_reason(f"room {room} is not free: {occupant}")
+                values["room"] = room
                 raise CorrectionRefused(commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_TAKEN, values))
         raise CorrectionRefused(commands.NOT_FREE, f"room {room} is not free: it is closed, or assigned twice")
 
@@ -442,7 +468,7 @@ class _Correction:
             replacement_requirements(self._catalog, step),
             step.preferred if step.move.room is None else step.move.room,
         )
-        program = self._state.programs[step.section.key[0], step.section.stored.program_id]
+        program = program_or_title(self._state, step.section.key, step.section.stored.program_id)
         room = "" if old_room is None else self._catalog.ids[old_room]
         needs, instead_text = (
             f" with {requirements}" if str(requirements) else "",

@@ -24,6 +24,7 @@ from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
 from projections.rooms.state.write_model import WriteModel
@@ -87,6 +88,8 @@ def _build_change_event(
 
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
+    if REQUESTER_ROLE in grant.principals and directory.format_level < MOMENTS_LEVEL:
+        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if grant.id in directory.revoked:
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} was revoked; create a new one")
     if (existing := directory.grants.get(grant.id)) is not None:

@@ -24,6 +24,7 @@ from projections.rooms.decisions.reserve import (
     term_opening_events,
 )
 from projections.rooms.decisions.room_users import users_by_room, users_in_other_terms
+from projections.rooms.decisions.scratch_occupancy import describe_occupant
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -163,11 +164,9 @@ def _room_in_use_reason(
     room = term.catalog.ids[position]
     new_id = guess_renamed_rooms(term.catalog, new_list, names, [room]).get(room)
     question = "" if new_id is None else f". Is {new_id} the room {room}?"
-    program = _program_name(state, allocation)
-    text = truncate_reason(
-        f"room {room} must stay as it is in the list: {allocation.occupancy_phrase} {program}{question}"
-    )
-    return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program})
+    occupant, values = describe_occupant(state, allocation)
+    text = truncate_reason(f"room {room} must stay as it is in the list: {occupant}{question}")
+    return DetailedReason.of(text, ReasonCode.ROOM_MUST_STAY, {"room": room, **values})
 
 
 def _sample_rooms_in_use_reason(
@@ -179,12 +178,9 @@ def _sample_rooms_in_use_reason(
     """Return the reason why a term's built-in sample rooms cannot be replaced yet, or None if they can."""
     for allocation, position in affected_allocations:
         if allocation.is_held:
-            reason = f"sample room {term.catalog.ids[position]} is held for {_program_name(state, allocation)}"
+            program = describe_occupant(state, allocation)[1]["program"]
+            reason = f"sample room {term.catalog.ids[position]} is held for {program}"
             return QuotaRefusal(commands.BUSY, truncate_reason(f"{reason}; try again when that proposal has ended"))
     if len(msgpack.packb(release_events)) > _RELEASED_BYTES_MAX:
         return QuotaRefusal(commands.LIMIT_REACHED, "too many requests have sample rooms: release some of them first")
     return None
-
-
-def _program_name(state: WriteModel, allocation: CurrentAllocation) -> str:
-    return state.programs[allocation.faculty_id, allocation.program_id]

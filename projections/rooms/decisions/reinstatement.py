@@ -15,6 +15,7 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.quotas import find_exceeded_quota
 from projections.rooms.decisions.results import bad_name_result, invalid_result, not_activated_result
+from projections.rooms.decisions.room_users import describe_blocking_request
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import DateScope
@@ -55,10 +56,8 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
         cancellations = [_cancellation_event(term, key, outcome, command, skipped)] if skipped else []
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-    if (room := _find_taken_room(term, key, outcome, skipped)) is not None:
-        return ReadResult(
-            invalid_result(transaction_id, commands.NOT_FREE, truncate_reason(f"room {room} is no longer free"))
-        )
+    if (taken_reason := _taken_room_reason(state, term, key, outcome, skipped)) is not None:
+        return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, taken_reason))
     # It counts as a request. Otherwise a faculty could fill the log by releasing and reinstating one booking.
     request = Reserve(transaction_id, faculty_id, "", outcome.program_id, "", term.name, 0, 0)
     if (
@@ -101,15 +100,16 @@ def _cancellation_event(
     return events.correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
 
 
-def _find_taken_room(
-    term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, skipped: Times
+def _taken_room_reason(
+    state: WriteModel, term: Term, key: TransactionKey, outcome: outcomes.TransactionOutcome, skipped: Times
 ) -> str | None:
-    """Return a former room of a released booking that is now booked, held or closed at one of its times."""
+    """Return a refusal's reason if a former room of a released booking is now booked, held or closed."""
     free_rooms = FreeRooms(term)
     if (past := term.past.get(key)) is not None:  # the booking's own earlier meetings are no obstacle
         for room, times, _ in past.placements:
             free_rooms.vacate_during(term.catalog.bits[room], times, outcome.hours)
     for room, times, _ in remaining_after_release(placements_of(outcome, term.reinstatable[key]), skipped):
         if term.catalog.bits[room] & ~free_rooms.free_during(times, outcome.hours):
-            return term.catalog.ids[room]
+            request = describe_blocking_request(state, term, room, free_rooms.effective_times(times, outcome.hours))
+            return request or truncate_reason(f"room {term.catalog.ids[room]} is no longer free")
     return None

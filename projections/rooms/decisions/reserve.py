@@ -76,12 +76,14 @@ class DecisionSettings:
         return self.calendars.get(term) if self.calendars else None
 
 
-def decide_reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int) -> Decision:
+def decide_reserve(
+    state: WriteModel, settings: DecisionSettings, command: Reserve, now_us: int, owner: str = ""
+) -> Decision:
     """Decide a room request: propose rooms or deny it (requirement A7).
 
     A repeated request gets the same proposal while it is pending, and its result afterwards (requirement A10), even if
     it was decided by an older version or under another configuration. With `accept`, a new request's rooms are
-    confirmed at once; a proposal that is already pending still needs its answer.
+    confirmed at once; a proposal that is already pending still needs its answer. `owner` is set for a requester.
     """
     field = find_bad_field(command)
     if field is not None:
@@ -89,6 +91,10 @@ def decide_reserve(state: WriteModel, settings: DecisionSettings, command: Reser
     request_id = request_id_of(command.transaction_id)
     hold = state.holds.find(command.faculty_id, request_id)
     outcome = state.find_outcome(command.faculty_id, request_id) if hold is None else None
+    # Faculties accept every proposal that they get, so only its owner may get that of a pending request.
+    if (hold or outcome) and state.owner_of((command.faculty_id, request_id)) != owner:
+        reason = "this id was already used by someone else; send the request with a new id"
+        return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, reason))
     sent_program_id = command.program_id
     if state.directory.is_active:
         command = resolve_term_and_program(state, command, outcome if hold is None else hold.reserved)

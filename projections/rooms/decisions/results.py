@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from es.machine import Event
 from projections.rooms import commands, events
-from projections.rooms.commands import Result
+from projections.rooms.commands import DetailedReason, Result
 from projections.rooms.decisions.field_validation import (
     bad_field_reason,
     bad_name_reason,
@@ -14,6 +14,7 @@ from projections.rooms.decisions.prechecks import why_no_room_fits
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_rules import Rejection, RuleViolation
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of
 from projections.rooms.policies.best_fit import reserved_for_others
@@ -34,6 +35,18 @@ def timeout_result(transaction_id: str) -> Result:
 def expiry_event(hold: Hold) -> Event:
     """Return the `Expired` event that frees the rooms of an unanswered proposal."""
     return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
+
+
+def rejection_event(hold: Hold, rejection: Rejection) -> Event:
+    """Return the `Rejected` event of a pending request."""
+    faculty_id = hold.reserved.faculty_id
+    event = event_of(events.Rejected(faculty_id), events.faculty_actor(faculty_id), hold.request_id)
+    return events.with_stamp(event, cause=rejection.cause, reason=rejection.reason)
+
+
+def violation_result(transaction_id: str, violation: RuleViolation) -> Result:
+    reason = DetailedReason.of(truncate_reason(str(violation)), *violation)
+    return invalid_result(transaction_id, commands.RULE_VIOLATION, reason)
 
 
 def bad_field_result(transaction_id: str, field: str) -> Result:

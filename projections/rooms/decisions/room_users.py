@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from projections.rooms.commands import DetailedReason, ReasonCode
+from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.shared_rooms import translate_room_mask
-from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
+from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, requested_times, times_within_term
+from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
@@ -49,6 +53,42 @@ def users_in_other_terms(
             for room in positions_in(translate_room_mask(1 << other_room, other.catalog, catalog or term.catalog)):
                 users[room] += converted
     return dict(users)
+
+
+def requests_in_closed_rooms(
+    state: WriteModel, term: Term, closures: Mapping[int, Times]
+) -> dict[TransactionKey, Hold]:
+    """Return the pending requests, also of overlapping terms, that need a single room when `term` will close it."""
+    new_closures = {room: times - term.closed_times(room) for room, times in closures.items()}
+    if not state.holds.request_count or not any(new_closures.values()) or term.calendar is None:
+        return {}
+    holds = []
+    for other in (term, *term.neighbors):
+        assert other.calendar is not None
+        for hold in state.holds.holds_in_term(other):
+            rooms = hold.rooms.mask
+            if other is not term:
+                rooms = translate_room_mask(rooms, other.catalog, term.catalog)
+            closed_times = [new_closures[room] for room in positions_in(rooms) if room in new_closures]
+            if hold.is_request and closed_times:
+                times = requested_times(other.calendar, hold.rooms.hours)
+                if any(map(other.calendar.convert_to_calendar(times, term.calendar).overlaps, closed_times)):
+                    holds.append(hold)
+    holds.sort(key=lambda hold: hold.seq)  # a restored snapshot may list them in another order
+    return {(hold.reserved.faculty_id, hold.request_id): hold for hold in holds}
+
+
+def describe_blocking_request(state: WriteModel, term: Term, room: int, times: Times) -> DetailedReason | None:
+    """Return a refusal's reason that names the pending request which holds a room at some of these times, if any."""
+    for hold in state.holds.holds_in_term(term):
+        is_in_room = hold.is_request and hold.rooms.mask & term.catalog.bits[room]
+        if is_in_room and requested_times(term.calendar, hold.rooms.hours).overlaps(times):
+            room_id, name = term.catalog.ids[room], section_name(state, (hold.reserved.faculty_id, hold.request_id))
+            text = truncate_reason(f"room {room_id} is not free: it is held for pending request {hold.seq}, {name}")
+            return DetailedReason.of(
+                text, ReasonCode.ROOM_TAKEN, {"room": room_id, "program": name, "request": hold.seq}
+            )
+    return None
 
 
 class Collision(NamedTuple):

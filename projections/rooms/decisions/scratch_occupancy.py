@@ -6,9 +6,11 @@ from collections import defaultdict
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.events import recorded_requirements_of
 from projections.rooms.state.term import Term, TransactionKey
-from projections.rooms.state.write_model import WriteModel, unsplit_rooms
+from projections.rooms.state.write_model import CurrentAllocation, WriteModel, unsplit_rooms
 
 
 class FreeRooms:
@@ -90,4 +92,24 @@ def section_name(state: WriteModel, taker: TransactionKey) -> str:
         outcome = state.find_outcome(*taker)
         assert outcome is not None
         program_id, group = outcome.program_id, outcome.fit.group
-    return f"{state.programs[taker[0], program_id]} {group}".rstrip()
+    return f"{program_or_title(state, taker, program_id)} {group}".rstrip()
+
+
+def program_or_title(state: WriteModel, key: TransactionKey, program_id: int) -> str:
+    """Return the name of a transaction's program or, because requesters share one program, the title of theirs."""
+    title = ""
+    if state.owner_of(key):
+        if (hold := state.holds.find(*key)) is not None:
+            title = (recorded_requirements_of(hold.reserved) or ANY).name
+        elif (outcome := state.find_outcome(*key)) is not None:
+            title = outcome.fit.name
+    return title or state.programs[key[0], program_id]
+
+
+def describe_occupant(state: WriteModel, allocation: CurrentAllocation) -> tuple[str, dict[str, str | int]]:
+    """Return the text and values with which a refusal names the occupant of a room."""
+    key = allocation.faculty_id, allocation.request_id
+    name, hold = program_or_title(state, key, allocation.program_id), state.holds.find(*key)
+    if hold is not None and hold.is_request:
+        return f"it is held for pending request {hold.seq}, {name}", {"program": name, "request": hold.seq}
+    return f"{allocation.occupancy_phrase} {name}", {"program": name}

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any, Final, NamedTuple
 
-from es.machine import Accepted, Decision, ReadResult, Refused
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
-from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTermDates, TermChangeResult
+from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTermDates, SetTermRules, TermChangeResult
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.quotas import find_exceeded_term_quota
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result, term_opening_events
@@ -40,42 +40,59 @@ _NAMED_MAX: Final = 20
 
 def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTermDates) -> Decision:
     """Decide new dates for a term, and open it if necessary. A retry gets the first reply (requirement A10)."""
+    if (answer := answer_before_term_change(state, settings, command)) is not None:
+        return answer
     transaction_id, name, actor = command[:3]
-    term = state.terms.get(name)
-    if not is_name(transaction_id):
-        return ReadResult(bad_name_result(transaction_id, "transaction_id", transaction_id))
-    if term is None and not is_name(name):
-        return ReadResult(bad_name_result(transaction_id, "semester", name))
-    request_id = request_id_of(transaction_id)
-    if (previous_command := state.find_admin_outcome(actor, request_id)) is not None:
-        return ReadResult(
-            TermChangeResult(transaction_id, state.term_by_number(previous_command.term).name), previous_command.seq
-        )
-    if name in state.closed_terms:
-        closed_reason = term_reason("the term (semester)", name, "is closed")
-        return ReadResult(invalid_result(transaction_id, commands.TERM_CLOSED, closed_reason))
-    if term is None and settings.terms is not None and name not in settings.terms:
-        suffix = "is not listed in the configuration (terms)"
-        unknown_reason = term_reason("the term (semester)", name, suffix, sorted(settings.terms))
-        return ReadResult(invalid_result(transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+    term, request_id = state.terms.get(name), request_id_of(transaction_id)
     try:
         calendar = changed_calendar(settings.calendar_of(name) if term is None else term.calendar, command)
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-    reply, new_events = TermChangeResult(transaction_id, name), []
+    reply, new_events = TermChangeResult(transaction_id, name), list[Event]()
     if term is None:
-        term = Term(name, state.opened_term_count + 1, settings.catalog)
-        # An operator's TermOpened would mean that the operator supplied the rooms.
-        new_events = term_opening_events(state, term, events.SYSTEM_ACTOR, request_id)
-        refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
-        if refusal is not None:
-            return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
+        term, new_events = open_configured_term(state, settings, name, request_id)
     elif calendar == term.calendar:
         return ReadResult(reply)
     elif (reason := _refusal_reason(state, term, calendar)) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, reason))
     dates_event = event_of(events.TermDated(term.number, *calendar.to_plain()), actor, request_id)
     return Accepted([*new_events, dates_event], reply)
+
+
+def answer_before_term_change(
+    state: WriteModel, settings: DecisionSettings, command: SetTermDates | SetTermRules
+) -> Decision | None:
+    """Answer a retry, or refuse a command whose term is not open and cannot be opened. Otherwise return None."""
+    transaction_id, name, actor = command[:3]
+    if not is_name(transaction_id):
+        return ReadResult(bad_name_result(transaction_id, "transaction_id", transaction_id))
+    if name not in state.terms and not is_name(name):
+        return ReadResult(bad_name_result(transaction_id, "semester", name))
+    if (previous_command := state.find_admin_outcome(actor, request_id_of(transaction_id))) is not None:
+        return ReadResult(
+            TermChangeResult(transaction_id, state.term_by_number(previous_command.term).name), previous_command.seq
+        )
+    if name in state.terms:
+        return None
+    if name in state.closed_terms:
+        closed_reason = term_reason("the term (semester)", name, "is closed")
+        return ReadResult(invalid_result(transaction_id, commands.TERM_CLOSED, closed_reason))
+    if settings.terms is not None and name not in settings.terms:
+        suffix = "is not listed in the configuration (terms)"
+        unknown_reason = term_reason("the term (semester)", name, suffix, sorted(settings.terms))
+        return ReadResult(invalid_result(transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+    is_new_list = settings.catalog.catalog_id not in state.catalogs
+    refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=True, is_new_list=is_new_list)
+    return None if refusal is None else Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
+
+
+def open_configured_term(
+    state: WriteModel, settings: DecisionSettings, name: str, request_id: str | bytes
+) -> tuple[Term, list[Event]]:
+    """Return a new term with the configured rooms, and the events that open it."""
+    term = Term(name, state.opened_term_count + 1, settings.catalog)
+    # An operator's TermOpened would mean that the operator supplied the rooms.
+    return term, term_opening_events(state, term, events.SYSTEM_ACTOR, request_id)
 
 
 def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> TermCalendar:
@@ -191,6 +208,9 @@ def _describe_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tupl
         "dates": [day for _, day in section_days],
         "more": len(days) - len(section_days),
     }
+    holds = (state.holds.find(*booking.transaction) for booking in days)
+    if request := next((hold for hold in holds if hold is not None and hold.is_request), None):
+        values["request"] = request.seq
     return values, ", ".join(f"{name} on {day}" for name, day in section_days)
 
 

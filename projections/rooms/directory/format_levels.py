@@ -14,7 +14,9 @@ DIRECTORY_LEVEL: Final = 1
 """Allows the directory, attributions, `Reinstated` and `Corrected` version 4."""
 
 MOMENTS_LEVEL: Final = 2
-"""Allows moments, releases and reinstatements for any periods, undo marks, digests, and requests over capacity."""
+"""Allows moments, rules, requesters, releases and reinstatements for any periods, undo marks, digests, and requests
+over capacity.
+"""
 
 NEWEST_LEVEL: Final = MOMENTS_LEVEL
 

@@ -22,7 +22,8 @@ class Attribution(NamedTuple):
     - `import_id`: the id that the events of one import share
     - `undone_import_id`: the import that the command undoes
     - `request_digest`: a digest of the API call that asked for a correction, to tell its retry from another call
-    - `role`: the principal as which a web interface acts, such as `faculty:3`. It is logged only as the event's actor
+    - `role`: the principal as which a web interface acts, such as `faculty:3`; the server adds an operator's own. It
+      is logged only as the event's actor, and as the role in its stamp
     """
 
     name: str = ""

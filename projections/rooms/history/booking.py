@@ -16,6 +16,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
 from projections.rooms.history.columns import CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
@@ -92,6 +93,11 @@ class Booking:
         return self.history.person(self.number)
 
     @property
+    def owner(self) -> str:
+        """The requester who asked for it, or "" if a faculty, program or operator did."""
+        return self.history.rule_records.owners.get(self.row, "")
+
+    @property
     def term(self) -> TermRoomHistory:
         return self.history.terms[self.history.term_of(self.row)]
 
@@ -132,6 +138,20 @@ class Booking:
     def reported_state(self) -> str:
         """Like `state`, but RELEASED if a correction cancelled all its meetings."""
         return RELEASED if self.cancelled_seq else self.state
+
+    @property
+    def is_pending_request(self) -> bool:
+        return not self.answered_seq and bool(self.owner)
+
+    @property
+    def was_granted_at_once(self) -> bool:
+        """Whether a requester got it without approval."""
+        return self.history.rule_records.role_at(self.confirmed_seq) == REQUESTER_ROLE
+
+    @property
+    def rejection(self) -> Rejection | None:
+        """Why a requester's request was rejected or withdrawn, if it was."""
+        return self.history.rule_records.rejections.get(self.row) if self.answered_seq else None
 
     @property
     def confirmed_seq(self) -> int:
@@ -280,11 +300,18 @@ class Step(NamedTuple):
 
     @property
     def reason(self) -> str | None:
-        """The reason for a correction, release or reinstatement."""
+        """The reason for a correction, release or reinstatement, or for the rejection of a pending request."""
+        if self.kind == "Rejected" and (rejection := self.after.rejection) is not None:
+            return rejection.reason or None
         if self.kind in ("Released", "Reinstated"):
             return self.after.history.release_record(self.after.row, self.seq).reason
         summary = self.after.history.event_summary(self.seq)
         return None if summary is None else dict(summary.body).get("reason")
+
+    @property
+    def role(self) -> str | None:
+        """The role of whoever caused the event. Only terms with rules record it."""
+        return self.after.history.rule_records.role_at(self.seq)
 
     @property
     def person(self) -> str | None:

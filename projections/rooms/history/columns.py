@@ -46,6 +46,7 @@ from projections.rooms.history.records import (
     RequestParameters,
     TermRoomHistory,
 )
+from projections.rooms.history.rule_records import RuleRecords
 from projections.rooms.policies.base import RoomSelection
 
 HELD: Final = "held"
@@ -101,6 +102,7 @@ class RequestColumns:
         self.terms: dict[str, TermRoomHistory] = {}
         """Terms by name, in opening order."""
         self.directory = Directory()
+        self.rule_records = RuleRecords()
         self.zone: tzinfo | None = None
         """The cluster's time zone, for events that record no moment. None is this machine's. A snapshot omits it."""
 
@@ -208,6 +210,7 @@ class RequestColumns:
             tuple(self._deadline_extensions),
             *([later_fields] if any(later_fields) or self.directory.is_active else ()),
             *([self.directory.to_plain()] if self.directory.is_active else ()),
+            *([self.rule_records.to_plain()] if self.rule_records.rules else ()),
         )
 
     def restore(self, plain: Any) -> None:
@@ -251,6 +254,9 @@ class RequestColumns:
         releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
         self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
         self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
+        self.rule_records = RuleRecords()
+        if len(later_fields) > 2:
+            self.rule_records.restore(later_fields[2])
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
         for row, seq in dismissed:

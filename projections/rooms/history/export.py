@@ -16,6 +16,7 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.policies.base import POLICY_NAMES
@@ -128,6 +129,8 @@ class EventExporter:
             body["attribution"] = {name: value for name, value in attribution._asdict().items() if value}
         if (moment := events.moment_of(entry)) is not None:
             body["moment"] = str(moment)
+        if (stamp := events.stamp_of(entry)) is not None:
+            body |= {name: value for name in ("role", "owner", "cause", "reason") if (value := getattr(stamp, name))}
         return body
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
@@ -177,6 +180,9 @@ class EventExporter:
                 term = self._name_and_catalog_by_term[record.number][0]
                 self.calendars[term] = TermCalendar.from_plain(*record[1:])
                 return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
+            case events.TermRulesSet():
+                term = self._name_and_catalog_by_term[record.number][0]
+                return {"term": term, **TermRules(*record[1:]).to_json_fields()}
             case events.Corrected():
                 return self._correction_body(record)
             case events.TermClosed():

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import compress
 
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.history.booking import Booking, Step
 from projections.rooms.history.columns import KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
@@ -47,6 +48,26 @@ class HistoryLookups(RoomOccupants):
         for row in compress(range(first, end), is_wanted):
             if self.term_of(row) == term:
                 yield Booking(self, row, self.seq)
+
+    def rules(self, term: str, at: int | None = None) -> TermRules | None:
+        """Return a term's rules, or None if it has none."""
+        changes = reversed(self.rule_records.rules.get(term, ()))
+        return next((rules for seq, rules in changes if at is None or seq <= at), None)
+
+    @property
+    def owners(self) -> Collection[str]:
+        """The requesters who have asked for a room, as `term_rules.owner_of` names them."""
+        return self.rule_records.rows_by_owner.keys()
+
+    def bookings_of_owner(self, owner: str) -> list[Booking]:
+        """Return a requester's bookings of all terms and states, oldest first."""
+        return [self.booking(row) for row in self.rule_records.rows_by_owner.get(owner, ())]
+
+    def pending_requests(self, term: str | None = None, faculty_ids: Collection[int] | None = None) -> list[Booking]:
+        """Return the requesters' requests that await an answer, earliest deadline first."""
+        rows = [row for row in self.rule_records.owners if not self.answered[row] and term in (None, self.term_of(row))]
+        bookings = map(self.booking, sorted(rows, key=self.deadline_us))
+        return [booking for booking in bookings if faculty_ids is None or booking.faculty_id in faculty_ids]
 
     def bookings_in_rooms(
         self, term: TermRoomHistory, positions: Iterable[int] | None = None, at: int | None = None

@@ -19,6 +19,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import Rejection, TermRules
 from projections.rooms.domain.transaction_ids import request_id_key, transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.history.columns import (
@@ -94,6 +95,8 @@ class RequestHistory(HistoryLookups):
                 kind, subject = self._apply_kernel_event(entry)
             else:
                 kind, subject = self._add_event_summary(entry, {})
+            if self.rule_records.rules and entry.application == NAME:
+                self._add_role_and_owner(entry, subject)
             self.kinds.append(kind)
             self.subjects.append(subject)
 
@@ -135,6 +138,10 @@ class RequestHistory(HistoryLookups):
                 term.set_calendar(self.seq, TermCalendar.from_plain(*record[1:]))
                 dates = {"first": record.first, "last": record.last, "pauses": record.pauses}
                 return self._add_event_summary(entry, {"term": term.name, **dates})
+            case events.TermRulesSet():
+                name, rules = self._term_names[record.number], TermRules(*record[1:])
+                self.rule_records.rules.setdefault(name, []).append((self.seq, rules))
+                return self._add_event_summary(entry, {"term": name, **rules._asdict()})
             case events.Corrected():
                 return self._add_event_summary(entry, self._apply_correction(record))
             case events.TermClosed():
@@ -158,6 +165,15 @@ class RequestHistory(HistoryLookups):
             self._attribution_numbers.append(self.attributions.intern(attribution))
             if attribution.undone_import_id and len(self.attributions.values) > known_count:  # the undo's first event
                 self._reopen_denials(attribution.undone_import_id)
+
+    def _add_role_and_owner(self, entry: LogEntry, row: int) -> None:
+        if (stamp := events.stamp_of(entry)) is None or not stamp.role:
+            return
+        self.rule_records.add_role(self.seq, stamp.role)
+        if stamp.owner and entry.type == events.Reserved.__name__:
+            self.rule_records.add_owner(row, stamp.owner)
+        elif stamp.cause:
+            self.rule_records.rejections[row] = Rejection(stamp.cause, stamp.reason)
 
     def _reopen_denials(self, import_id: str) -> None:
         for row, seq in list(self.dismissed.items()):

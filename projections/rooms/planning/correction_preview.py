@@ -8,33 +8,50 @@ from typing import NamedTuple
 
 from es.machine import Accepted, Event
 from projections.rooms.commands import Correct, CorrectPlacements, Release, Result, SetTermDates, TermChangeResult
-from projections.rooms.correction_results import allocations_after
+from projections.rooms.decisions.booking_states import booking_from_state as booking_from_state
+from projections.rooms.decisions.booking_states import changed_bookings
+from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, sort_effects
-from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.effects import BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.events import Corrected, Released, TermDated
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.events import Rejected
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.state.term import TransactionKey
 from projections.rooms.state.write_model import WriteModel
-from projections.rooms.upcast import record_of
 
 
+class RejectedRequest(NamedTuple):
+    """A pending request that a closure would reject. `number` is that of its `Booking`."""
+
+    number: int
+    name: str
+    owner: str
+
+
+@added_fields("rejected_requests")
 class ChangePreview(NamedTuple):
     """The reply that a command would get, and its effect on each booking that it changes or names."""
 
     answer: TermChangeResult | Result
     effects: Sequence[BookingEffect] = ()
+    rejected_requests: tuple[RejectedRequest, ...] = ()
 
 
 def preview_change(
-    machine: RoomsMachine, command: Correct | CorrectPlacements | Release | SetTermDates, today: date | None = None
+    machine: RoomsMachine,
+    command: Correct | CorrectPlacements | Release | SetTermDates,
+    today: date | None = None,
+    now: Moment | None = None,
 ) -> ChangePreview:
-    """Decide a command without changing `machine`."""
-    decision, state = machine.decide(command._replace(attribution=None), now_us=0), machine.inventory
-    states = dict(_changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
+    """Decide a command without changing `machine`. The term's rules are checked as of `now`, or else of `today`."""
+    # A preview has no log time by which to check a grant, so only the sender's role is kept.
+    sender = command.attribution and Attribution(command.attribution.name, role=command.attribution.role)
+    now = now or (None if today is None else Moment(today, 0))
+    decision, state = machine.decide_at(command._replace(attribution=sender), 0, now), machine.inventory
+    states = dict(changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
     effects = {
         key: effect_between(old_booking, new_booking, today) for key, (old_booking, new_booking) in states.items()
     }
@@ -47,47 +64,15 @@ def preview_change(
                 effects[key] = effect_between(booking, booking, today)
     else:
         effects = {key: effect for key, effect in effects.items() if not effect.is_empty}
-    return ChangePreview(decision.answer, sort_effects(list(effects.values())))
+    rejected_requests = tuple(_rejected_requests(state, decision.events)) if isinstance(decision, Accepted) else ()
+    return ChangePreview(decision.answer, sort_effects(list(effects.values())), rejected_requests)
 
 
-def _changed_bookings(
-    state: WriteModel, event: Event
-) -> Iterator[tuple[TransactionKey, tuple[BookingState, BookingState]]]:
-    """Yield the states before and after an event of each booking that it concerns."""
-    record = record_of(event)
-    if isinstance(record, Corrected):
-        for key, (requirements, placements, _) in allocations_after(record, state.placements).items():
-            booking = booking_from_state(state, key)
-            yield key, (booking, booking._replace(requirements=requirements, placements=placements))
-    elif isinstance(record, Released):
-        booking = booking_from_state(state, key := (record.faculty_id, event.request_id))
-        yield key, (booking, booking._replace(released=Times.during(record.at)))
-    elif isinstance(record, TermDated):
-        calendar = TermCalendar.from_plain(record.first, record.last, record.pauses)
-        for term in (term for term in state.terms.values() if term.number == record.number):
-            confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
-            for key in (*confirmed_requests, *term.past):
-                booking = booking_from_state(state, key)
-                yield key, (booking, booking._replace(calendar=calendar))
-
-
-def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
-    outcome = state.find_outcome(*key)
-    assert outcome is not None, "an allocation in an open term has no stored outcome"
-    term = state.term_by_number(outcome.term)
-    past_placements = term.past.get(key)
-    booking = BookingState(
-        faculty_id=key[0],
-        transaction_id=transaction_id_of(key[1]),
-        program=state.programs[key[0], outcome.program_id],
-        requirements=outcome.fit,
-        placements=state.placements(key)[1] if past_placements is None else past_placements.placements,
-        catalog=term.catalog,
-        calendar=term.calendar,
-    )
-    if past_placements is None:
-        return booking
-    return booking._replace(released=ALWAYS - union(placement.times for placement in past_placements.placements))
+def _rejected_requests(state: WriteModel, events: Sequence[Event]) -> Iterator[RejectedRequest]:
+    for event in events:
+        key = event.body[0], event.request_id
+        if event.type == Rejected.__name__ and (hold := state.holds.find(*key)) is not None:
+            yield RejectedRequest(hold.seq, section_name(state, key), state.owner_of(key))
 
 
 class PreviewedMove(NamedTuple):
@@ -119,7 +104,7 @@ class CorrectionPreview(NamedTuple):
 
 def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacements) -> CorrectionPreview:
     """Like `preview_change`, but list only changes of room. Kept for backward compatibility."""
-    answer, effects = preview_change(machine, command)
+    answer, effects = preview_change(machine, command)[:2]
     sections = [
         PreviewedSection(
             *effect.key,

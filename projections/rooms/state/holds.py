@@ -18,7 +18,8 @@ class Hold:
     """The rooms that are held for one proposal, from event `seq` until it is answered or expires.
 
     `expiry_us` is not the actual deadline: it is relative to an offset that `Holds` increases to postpone all deadlines
-    after an outage. Use `Holds.deadline_us` to get the actual deadline.
+    after an outage. Use `Holds.deadline_us` to get the actual deadline. `is_request` marks a requester's pending
+    request, which lasts for days.
     """
 
     request_id: str | bytes
@@ -28,6 +29,7 @@ class Hold:
     seq: int
     expiry_us: int
     ended: bool = False
+    is_request: bool = False
 
 
 class Holds:
@@ -38,7 +40,10 @@ class Holds:
     removed when it reaches the top, or when marked entries outnumber active ones.
     """
 
-    __slots__ = ("_active_count", "_deadline_heap", "_ended_count", "_holds_by_request_id", "_total_extension_us")
+    __slots__ = (
+        "_active_count", "_deadline_heap", "_ended_count", "_holds_by_request_id", "_total_extension_us",
+        "request_count",
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self._holds_by_request_id: dict[str | bytes, tuple[Hold, ...]] = {}
@@ -46,6 +51,8 @@ class Holds:
         self._active_count = 0
         self._ended_count = 0
         self._total_extension_us = 0
+        self.request_count = 0
+        """The number of active holds that are pending requests."""
 
     def __len__(self) -> int:
         """Return the number of active holds."""
@@ -67,10 +74,17 @@ class Holds:
         return hold.expiry_us + self._total_extension_us
 
     def add_hold(
-        self, request_id: str | bytes, reserved: Reserved, term: Term, rooms: RoomSet, seq: int, deadline_us: int
+        self,
+        request_id: str | bytes,
+        reserved: Reserved,
+        term: Term,
+        rooms: RoomSet,
+        seq: int,
+        deadline_us: int,
+        is_request: bool = False,
     ) -> None:
         """Add the hold for a new proposal."""
-        hold = Hold(request_id, reserved, term, rooms, seq, deadline_us - self._total_extension_us)
+        hold = Hold(request_id, reserved, term, rooms, seq, deadline_us - self._total_extension_us, False, is_request)
         other_holds = self._holds_by_request_id.get(request_id)
         if other_holds is None:
             self._holds_by_request_id[request_id] = (hold,)
@@ -78,6 +92,7 @@ class Holds:
             assert self.find(reserved.faculty_id, request_id) is None, "the transaction already has a hold"
             self._holds_by_request_id[request_id] = (*other_holds, hold)
         self._active_count += 1
+        self.request_count += is_request
         heappush(self._deadline_heap, (hold.expiry_us, seq, hold))
 
     def remove_hold(self, faculty_id: int, request_id: str | bytes) -> Hold:
@@ -92,6 +107,7 @@ class Holds:
             self._holds_by_request_id[request_id] = tuple(other for other in holds if other is not hold)
         hold.ended = True
         self._active_count -= 1
+        self.request_count -= hold.is_request
         self._ended_count += 1
         if self._ended_count > self._active_count + _ENDED_SLACK:
             self._drop_ended_from_heap()

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory.state import Directory
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.events import Reserved
 from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel, build_room_set, unsplit_rooms
@@ -18,13 +19,15 @@ LAYOUT: Final = 4
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
 
 _DIRECTORY: Final = "directory"
+_RULES: Final = "rules"
 
 
 def save(state: WriteModel) -> Plain:
     """Return the state of the rooms application as plain data for a snapshot.
 
     The same events always produce the same data, so servers can compare their states by hashing it. The fields at
-    the end are the dates, placements and amendments of those terms that have any, and the directory if it is active.
+    the end are the dates, placements and amendments of those terms that have any, the directory if it is active,
+    and the rules and requests of the terms that have rules.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     dates = tuple((term.number, plain_dates) for term in state.terms.values() if (plain_dates := term.dates_to_plain()))
@@ -56,6 +59,7 @@ def save(state: WriteModel) -> Plain:
         ),
         *dates,
         *([(_DIRECTORY, state.directory.to_plain())] if state.directory.is_active else ()),
+        *([(_RULES, state.rules_to_plain())] if state.terms_with_rules else ()),
     )
 
 
@@ -101,6 +105,9 @@ def load(saved: Any) -> WriteModel:
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             term.allocate(unsplit_rooms(term, transaction, outcome), transaction)
         term.alerts = set(alerts)
+    for number, rules, requests in dates.get(_RULES, ()):
+        state.set_rules(state.term_by_number(number), TermRules(*rules))
+        state.term_by_number(number).requests.restore(requests)
     for seq, request_id, fields, deadline_us in holds:
         reserved_event = Reserved(*fields)
         term = state.term_by_number(reserved_event.term)
@@ -108,7 +115,8 @@ def load(saved: Any) -> WriteModel:
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
         term.hold(rooms)
-        state.holds.add_hold(request_id, reserved_event, term, rooms, seq, deadline_us)
+        is_request = bool(term.requests.owner_of((reserved_event.faculty_id, request_id)))
+        state.holds.add_hold(request_id, reserved_event, term, rooms, seq, deadline_us, is_request)
     return state
 
 

@@ -19,7 +19,9 @@ from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import has_digest, transaction_lookup_key
+from projections.rooms.state.owned_requests import OwnedRequests
 from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable as Timetable
 
@@ -115,13 +117,14 @@ class Term:
     - `reinstatable`: the allocations that an import released since the term's rooms and dates last changed, each with
       its former entry in `split`, or an empty one
     - `neighbors`: the open terms whose dates overlap this one's, and which therefore share its rooms
+    - `requests`: the owners of the requesters' transactions, which only a term with `rules` has
     """
 
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
         "held", "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "neighbors",
-        "number", "opener", "past", "reinstatable", "requested", "shared_classrooms", "shared_labs", "split", "takers",
-        "timetable", "transactions",
+        "number", "opener", "past", "reinstatable", "requested", "requests", "rules", "shared_classrooms",
+        "shared_labs", "split", "takers", "timetable", "transactions",
     )  # fmt: skip
 
     def __init__(self, name: str, number: int, catalog: Catalog) -> None:
@@ -153,6 +156,8 @@ class Term:
         self.past: dict[TransactionKey, SplitAllocation] = {}
         self.reinstatable: dict[TransactionKey, SplitAllocation] = {}
         self.neighbors: list[Term] = []
+        self.rules: TermRules | None = None
+        self.requests = OwnedRequests()
 
     @property
     def calendar(self) -> TermCalendar | None:

@@ -29,6 +29,7 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import (
     ACT_KEY_PREFIX,
     admin_command_key,
@@ -41,6 +42,7 @@ from projections.rooms.policies.base import apply_room_moves as apply_room_moves
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold, Holds
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome
+from projections.rooms.state.owned_requests import OwnedRequest
 from projections.rooms.state.quota_usage import QuotaUsage
 from projections.rooms.state.term import ClosedTermTotals, RoomSet, SplitAllocation, Term, TransactionKey
 from projections.rooms.upcast import UPCASTER
@@ -98,6 +100,7 @@ class WriteModel:
         self.asked_as: dict[tuple[int, int], str] = {}
         """The latest name used by each program, if it differs from the registered name."""
         self.terms: dict[str, Term] = {}
+        self.terms_with_rules: dict[int, Term] = {}
         self.closed_terms: dict[str, ClosedTermTotals] = {}
         self.directory = Directory()
         self.holds = Holds()
@@ -109,6 +112,7 @@ class WriteModel:
             "TermOpened": self._on_term_opened,
             "TermRelisted": self._on_term_relisted,
             "TermDated": self._on_term_dated,
+            "TermRulesSet": self._on_term_rules_set,
             "TermClosed": self._on_term_closed,
             "FacultyRegistered": self._on_faculty_registered,
             "ProgramRegistered": self._on_program_registered,
@@ -162,6 +166,18 @@ class WriteModel:
         """Return the outcome of a transaction, or None if it is unknown, still pending or in a closed term."""
         packed_bytes = self.sessions.get(transaction_lookup_key(faculty_id, request_id))
         return None if packed_bytes is None else outcomes.unpack(packed_bytes)
+
+    def owner_of(self, key: TransactionKey) -> str:
+        """Return the requester who owns a transaction of an open term, or "" if it has no owner."""
+        return next(filter(None, (term.requests.owner_of(key) for term in self.terms_with_rules.values())), "")
+
+    def set_rules(self, term: Term, rules: TermRules) -> None:
+        term.rules = rules
+        self.terms_with_rules[term.number] = term
+
+    def rules_to_plain(self) -> tuple[Plain, ...]:
+        terms = (term for _, term in sorted(self.terms_with_rules.items()))
+        return tuple((term.number, tuple(term.rules or ()), term.requests.to_plain()) for term in terms)
 
     def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
         """Yield the confirmed allocations of a term, followed by its pending proposals."""
@@ -347,6 +363,10 @@ class WriteModel:
         if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
             self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None))
 
+    def _on_term_rules_set(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self.set_rules(self._terms_by_number[body[0]], TermRules(*body[1:]))
+        self._store_admin_outcome(event, TermCommandOutcome(seq, body[0], None))
+
     def _on_corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         record = events.Corrected._make(body)
         term = self._terms_by_number[record.number]
@@ -381,6 +401,7 @@ class WriteModel:
     def _on_term_closed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number.pop(body[0])
         del self.terms[term.name]
+        self.terms_with_rules.pop(term.number, None)
         self.link_overlapping_terms(term)
         self.replaced_catalogs.pop(term.number, None)
         self.closed_terms[term.name] = term.closing_totals(seq)
@@ -418,7 +439,12 @@ class WriteModel:
         pair = self.shares.count_transaction(term.number, reserved_event.faculty_id, reserved_event.program_id)
         pair[0].held += 1
         term.count_transaction(pair)
-        self.holds.add_hold(event.request_id, reserved_event, term, rooms, seq, ts_us + reserved_event.hold_ms * 1_000)
+        is_request = False
+        if term.rules is not None and (stamp := events.stamp_of(event)) is not None and stamp.owner:
+            term.requests.add((reserved_event.faculty_id, event.request_id), OwnedRequest(stamp.owner, stamp.day))
+            is_request = True
+        deadline_us = ts_us + reserved_event.hold_ms * 1_000
+        self.holds.add_hold(event.request_id, reserved_event, term, rooms, seq, deadline_us, is_request)
 
     def _on_denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         denied_event = events.Denied._make(body)
@@ -433,6 +459,8 @@ class WriteModel:
         key = transaction_lookup_key(body[0], event.request_id)
         hold.term.confirm(hold.rooms, (body[0], event.request_id))
         self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
+        if hold.is_request and (stamp := events.stamp_of(event)) is not None and stamp.owner:
+            hold.term.requests.mark_granted_at_once((body[0], event.request_id))
 
     def _on_rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         self._drop_hold(self.holds.remove_hold(body[0], event.request_id), outcomes.REJECTED, seq)
@@ -504,6 +532,7 @@ class WriteModel:
             self.holds.to_plain(),
             self.sessions.to_plain(),
             *([self.directory.to_plain()] if self.directory.is_active else ()),
+            *self.rules_to_plain(),
         )
 
 

@@ -19,6 +19,7 @@ from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
+from tests.unit.rooms.ruled_campus import RuledCampus
 
 
 class Deadlines(Ledger):
@@ -147,6 +148,19 @@ def test_r13_a_hold_keeps_its_length_while_log_time_is_corrected(skew_us: int, w
         assert any(entry.type == "Expired" for batch in driver.log.batches() for entry in batch.entries) == has_expired
     driver.run_for(1_000)
     assert abs(driver.replica.clock_skew_us(driver.now) or 0) < abs(skew_us) - 2_000_000
+
+
+@pytest.mark.parametrize("skew_us", [3_600_000_000, -3_600_000_000])
+def test_r13_a_pending_request_does_not_stop_the_correction_of_log_time(skew_us: int) -> None:
+    campus = RuledCampus()
+    campus.ask("talk")
+    driver = primary_after_a_fast_clock(0, campus.machine)
+    rooms = driver.replica.node.fold.machines[campus.machine.name]
+    rooms.restore(campus.machine.to_plain())
+    driver.wall_jump_us = -skew_us
+    driver.run_for(64_000)
+    assert abs(driver.replica.clock_skew_us(driver.now) or 0) < abs(skew_us) - 30_000_000
+    assert rooms.next_deadline() is not None
 
 
 def test_r13_log_time_that_is_behind_catches_up_by_a_minute_each_minute() -> None:

@@ -32,7 +32,8 @@ KINDS: Final = {
     "corrected": ("Corrected",),
     "imports": ("ImportStarted",),
     "terms": (
-        "CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "Corrected", "TermClosed", "CurrentTermChosen",
+        "CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "Corrected", "TermClosed",
+        "CurrentTermChosen",
     ),
     "names": ("FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
     "access": ("GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked"),

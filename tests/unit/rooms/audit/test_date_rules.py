@@ -43,6 +43,8 @@ def forge(campus, event_type, edit, actor=None):
     target, batches, previous_hash = campus.events(event_type)[-1], [], GENESIS_HASH
     body = all_fields(edit(record_of(target)))
     version = 3 if event_type == "Corrected" else events.VERSIONS[event_type]  # version 4 needs the activation
+    if event_type == "Released":  # version 3 needs format level 2
+        version, body = 2, body[:-1]
     forged_entry = target._replace(version=version, actor=actor or target.actor, body=body)
     for batch in campus.batches:
         entries = [forged_entry if entry is target else entry for entry in batch.entries]

@@ -1,0 +1,175 @@
+"""Check the events of a term with rules against those rules, without the code that enforces them."""
+
+from __future__ import annotations
+
+import unicodedata
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Mapping, Set
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import reduce
+from operator import or_
+from typing import Final, NamedTuple
+
+from projections.rooms import events
+from projections.rooms.audit.checked_booking import CheckedBooking
+from projections.rooms.audit.checked_calendar import DAY, SLOT_MINUTES, times_of
+from projections.rooms.audit.client_observations import Transaction, format_transaction
+from projections.rooms.audit.dated_occupancy import DatedOccupancy
+from projections.rooms.domain.name_matching import normalize_name
+
+_ADMITTED_ROLES: Final = {"operators": (), "faculties": ("faculty",), "everyone": ("faculty", "requester")}
+_REQUESTS_A_DAY: Final = 100
+
+
+class RuledEvent(NamedTuple):
+    """An event of a term with rules. `is_coordinator` is whether its person or token may answer for the faculty."""
+
+    record: events.Record
+    stamp: events.Stamp
+    is_coordinator: bool
+
+    @property
+    def today(self) -> date:
+        return date.fromisoformat(self.stamp.day)
+
+
+class CheckedRules:
+    """The rules of one term. It reports violations of the audit's rules term-rules and request."""
+
+    def __init__(self, rules: events.TermRulesSet, occupancy: DatedOccupancy, report: Callable[[str, str], None]):
+        self.rules, self._occupancy, self._report_violation = rules, occupancy, report
+        self._owners: dict[Transaction, str] = {}
+        self._open_by_owner = defaultdict[str, set[Transaction]](set)
+        """The pending requests, and the bookings that were granted at once."""
+        self._without_approval: set[Transaction] = set()
+        self._request_counts = Counter[tuple[str, str]]()
+        """By owner and day."""
+
+    def copy_of(self, transaction: Transaction) -> CheckedBooking | None:
+        booking = self._occupancy.bookings.get(transaction)
+        return None if booking is None else replace(booking, rooms=dict(booking.rooms))
+
+    def check(
+        self, event: RuledEvent, transaction: Transaction, before: CheckedBooking | None, labels: Mapping[str, Set[str]]
+    ) -> None:
+        """Check what an applied event did to one transaction. `labels` has the normalized names of each room."""
+        after, kind, role = self._occupancy.bookings.get(transaction), type(event.record), event.stamp.role
+        problems = []
+        if role != "operator" and kind is not events.Rejected:
+            problems += [("term-rules", text) for text in self._check_meetings(event, before, after)]
+        if role == "requester" and isinstance(event.record, events.Reserved) and after is not None:
+            problems += [("request", text) for text in self._add_request(event, transaction, after, labels)]
+        elif role == "requester" or transaction in self._owners:
+            problems += [("request", text) for text in self._check_owned(event, transaction, before, after)]
+        for rule, text in problems:
+            self._report_violation(rule, f"{format_transaction(transaction)} {text}")
+
+    def _check_meetings(
+        self, event: RuledEvent, before: CheckedBooking | None, after: CheckedBooking | None
+    ) -> Iterator[str]:
+        rules, role, calendar = self.rules, event.stamp.role, self._occupancy.calendar
+        is_confirmation = type(event.record) is events.Confirmed  # a hold's meetings are booked only then
+        old_rooms, new_rooms = self._room_times(None if is_confirmation else before), self._room_times(after)
+        gains_room = any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items())
+        if role not in _ADMITTED_ROLES[rules.open_to] and (gains_room or type(event.record) is events.Denied):
+            yield f"is booked by a {role}, although the term is open only to {rules.open_to}"
+        old_rooms, new_rooms = (
+            (old_rooms if before and before.hours else {}),
+            (new_rooms if after and after.hours else {}),
+        )
+        old_times, new_times = (reduce(or_, rooms.values(), 0) for rooms in (old_rooms, new_rooms))
+        # A meeting that had no room already existed.
+        known_times = old_times if before is None or before.is_released else self._effective_times(before, before.times)
+        if new_times & ~known_times & ~times_of(rules.hours, 0):
+            yield "gets a meeting outside the opening hours"
+        if calendar is None or not (rules.lock_past or role == "requester"):
+            return
+        past = calendar.slot_mask_for_days(None, event.today - timedelta(1))
+        changed_times = reduce(
+            or_, (old_rooms.get(room, 0) ^ new_rooms.get(room, 0) for room in old_rooms | new_rooms), 0
+        )
+        if changed_times & past:
+            yield f"changes its meeting on {next(calendar.dates(changed_times))}, although the past is locked"
+        elif before and after and before.request != after.request:
+            days = calendar.dates(old_times & new_times & past)
+            if any(before.seats_on(day) != after.seats_on(day) for day in days):
+                yield "changes the enrollment of an earlier day, although the past is locked"
+
+    def _add_request(
+        self, event: RuledEvent, transaction: Transaction, booking: CheckedBooking, labels: Mapping[str, Set[str]]
+    ) -> Iterator[str]:
+        assert isinstance(event.record, events.Reserved)
+        rules, owner, starts = self.rules, event.stamp.owner, self._minutes_until_meetings(event, booking)
+        if owner != unicodedata.normalize("NFC", "".join(event.stamp.attribution[:1]).lower()) or not owner:
+            yield "has an owner other than the person who asked"
+        if len(booking.rooms) != 1 or not starts or starts[0] <= 0:
+            yield "is a request that lacks exactly one room or future meetings"
+            return
+        [room_names] = (labels[room] for room in booking.rooms)
+        if rules.request_rooms and room_names.isdisjoint(map(normalize_name, rules.request_rooms)):
+            yield "asks for a room that cannot be requested"
+        if len(starts) == 1 and not room_names.isdisjoint(map(normalize_name, rules.without_approval)):
+            self._without_approval.add(transaction)
+        elif starts[0] < 60 * rules.notice_hours:
+            yield "is requested with too little notice"
+        if event.record.hold_ms > 60_000 * min(starts[0], 24 * 60 * rules.answer_days):
+            yield "is held beyond the days to answer, or its first meeting"
+        if sum(self._is_open(event, other) for other in self._open_by_owner[owner]) >= rules.pending_max:
+            yield "exceeds its owner's limit of pending requests"
+        self._owners[transaction] = owner
+        self._open_by_owner[owner].add(transaction)
+        self._request_counts[owner, event.stamp.day] += 1
+        if self._request_counts[owner, event.stamp.day] > _REQUESTS_A_DAY:
+            yield "exceeds its owner's daily limit"
+
+    def _is_open(self, event: RuledEvent, transaction: Transaction) -> bool:
+        booking = self._occupancy.bookings.get(transaction)
+        if booking is None or booking.is_released:
+            return False
+        return (
+            transaction not in self._without_approval
+            or max(self._minutes_until_meetings(event, booking), default=0) > 0
+        )
+
+    def _check_owned(
+        self, event: RuledEvent, transaction: Transaction, before: CheckedBooking | None, after: CheckedBooking | None
+    ) -> Iterator[str]:
+        kind, owner, is_requester = type(event.record), self._owners.get(transaction), event.stamp.role == "requester"
+        if is_requester and event.stamp.owner != owner:
+            yield "is changed by a requester who does not own it"
+        elif is_requester and kind is events.Confirmed:
+            if transaction not in self._without_approval:
+                yield "is confirmed by its requester, although it needs approval"
+        elif kind is events.Confirmed or kind is events.Rejected:
+            self._open_by_owner[owner or ""].discard(transaction)
+            is_closure = event.stamp.role == "operator" and event.stamp.cause == "room_closed"
+            if not (is_requester or is_closure or event.is_coordinator):
+                yield "is answered by a program"
+            if after is not None and min(self._minutes_until_meetings(event, after), default=1) <= 0:
+                yield "is approved although it has begun"
+        elif is_requester:
+            old_rooms, new_rooms = self._room_times(before), self._room_times(after)
+            if any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items()):
+                yield "gets another room or time from its requester, who may only cancel"
+
+    def _effective_times(self, booking: CheckedBooking, times: int) -> int:
+        if (calendar := self._occupancy.calendar) is None:
+            return times
+        return times & (calendar.class_days if booking.skips_breaks else calendar.term_days)
+
+    def _room_times(self, booking: CheckedBooking | None) -> dict[str, int]:
+        if booking is None:
+            return {}
+        return {room: self._effective_times(booking, times) for room, times in booking.rooms.items()}
+
+    def _minutes_until_meetings(self, event: RuledEvent, booking: CheckedBooking) -> list[int]:
+        """Return the minutes from an event to the start of each meeting, in order. Adjacent meetings count as one."""
+        if (calendar := self._occupancy.calendar) is None or not booking.hours:
+            return []
+        times, minutes = self._effective_times(booking, booking.times), []
+        for day in calendar.dates(times):
+            slots, midnight = calendar.slots_on_day(times, day), (day - event.today).days * 24 * 60 - event.stamp.minute
+            first_slots = slots & ~(slots << 1)
+            minutes += [midnight + slot * SLOT_MINUTES for slot in range(DAY) if first_slots >> slot & 1]
+        return minutes

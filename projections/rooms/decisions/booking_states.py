@@ -1,0 +1,56 @@
+"""Internal: the states of the bookings before and after an event that has been decided but not applied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from es.machine import Event
+from projections.rooms.correction_results import allocations_after
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.events import Corrected, Released, TermDated
+from projections.rooms.state.term import TransactionKey
+from projections.rooms.state.write_model import WriteModel
+from projections.rooms.upcast import record_of
+
+
+def changed_bookings(
+    state: WriteModel, event: Event
+) -> Iterator[tuple[TransactionKey, tuple[BookingState, BookingState]]]:
+    """Yield the states before and after an event of each booking that it concerns."""
+    record = record_of(event)
+    if isinstance(record, Corrected):
+        for key, (requirements, placements, _) in allocations_after(record, state.placements).items():
+            booking = booking_from_state(state, key)
+            yield key, (booking, booking._replace(requirements=requirements, placements=placements))
+    elif isinstance(record, Released):
+        booking = booking_from_state(state, key := (record.faculty_id, event.request_id))
+        yield key, (booking, booking._replace(released=Times.during(record.at)))
+    elif isinstance(record, TermDated):
+        calendar = TermCalendar.from_plain(record.first, record.last, record.pauses)
+        for term in (term for term in state.terms.values() if term.number == record.number):
+            confirmed_requests = dict((*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term)))
+            for key in (*confirmed_requests, *term.past):
+                booking = booking_from_state(state, key)
+                yield key, (booking, booking._replace(calendar=calendar))
+
+
+def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
+    outcome = state.find_outcome(*key)
+    assert outcome is not None, "an allocation in an open term has no stored outcome"
+    term = state.term_by_number(outcome.term)
+    past_placements = term.past.get(key)
+    booking = BookingState(
+        faculty_id=key[0],
+        transaction_id=transaction_id_of(key[1]),
+        program=state.programs[key[0], outcome.program_id],
+        requirements=outcome.fit,
+        placements=state.placements(key)[1] if past_placements is None else past_placements.placements,
+        catalog=term.catalog,
+        calendar=term.calendar,
+    )
+    if past_placements is None:
+        return booking
+    return booking._replace(released=ALWAYS - union(placement.times for placement in past_placements.placements))

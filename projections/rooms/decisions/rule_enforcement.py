@@ -1,0 +1,143 @@
+"""Internal: decide a command in a term with rules.
+
+A change is decided as usual and then judged by its effect on the meetings, so that no kind of command can bypass a
+rule. Retries cause no events, and therefore get their first answer even if the rules have changed since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from es.machine import Accepted, Decision, Event, ReadResult
+from projections.rooms import events
+from projections.rooms.commands import Answer, Reinstate, Release, Reserve
+from projections.rooms.decisions import room_requests
+from projections.rooms.decisions.booking_states import changed_bookings
+from projections.rooms.decisions.callers import Caller
+from projections.rooms.decisions.field_validation import find_bad_field
+from projections.rooms.decisions.reserve import DecisionSettings, decide_reserve
+from projections.rooms.decisions.results import violation_result
+from projections.rooms.domain.effects import BookingEffect, effect_between
+from projections.rooms.domain.ended_meetings import altered_past_meetings
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.domain.term_rules import (
+    FACULTY_ROLE,
+    OPERATOR_ROLE,
+    PAST_LOCKED,
+    REQUESTER_ROLE,
+    TERM_NOT_OPEN,
+    RuleViolation,
+    TermRules,
+    check_new_meetings,
+    find_rule_violation,
+    requested_meetings,
+    starting_today,
+)
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+from projections.rooms.upcast import record_of
+
+
+def find_term_with_rules(state: WriteModel, command: Any) -> Term | None:
+    """Return the term that a command would change, if that term has rules."""
+    term: Term | None = None
+    if type(command) is Answer:
+        for hold in state.holds.find_all(request_id_of(command.transaction_id)):
+            if command.faculty_id in (None, hold.reserved.faculty_id):
+                term = hold.term
+    elif type(command) is Reserve and command.default_term:
+        term = state.terms.get(state.directory.current_term or command.term)
+    elif isinstance(command, Release | Reinstate):
+        outcome = room_requests.find_outcome(state, command.faculty_id, command.transaction_id)
+        term = None if outcome is None else state.term_by_number(outcome.term)
+    else:
+        term = state.terms.get(getattr(command, "term", ""))
+    return None if term is None or term.rules is None else term
+
+
+def decide_under_rules(
+    state: WriteModel,
+    settings: DecisionSettings,
+    term: Term | None,
+    caller: Caller,
+    now: Moment,
+    decide: Callable[[Any, int], Decision],
+    command: Any,
+    now_us: int,
+) -> Decision:
+    """Decide a command for a `term` with rules, or any command of a requester. `decide` ignores the rules."""
+    if caller.role == REQUESTER_ROLE:
+        if type(command) is Reserve:
+            return room_requests.decide_room_request(state, settings, term, caller.owner, now, command, now_us)
+        if not room_requests.is_allowed_for_owner(state, command, caller.owner):
+            return room_requests.refuse_requester(command)
+    if term is None:  # a requester's repeated withdrawal
+        return decide(command, now_us)
+    if type(command) is Reserve and caller.role == FACULTY_ROLE:
+        return _decide_faculty_request(state, settings, term, now, command, now_us)
+    decision = decide(command, now_us)
+    if type(command) is Answer:
+        decision = room_requests.review_answer(state, caller, now, command, decision)
+    if caller.role == OPERATOR_ROLE or not isinstance(decision, Accepted):
+        return decision
+    # The correction that may follow a reinstatement only records which meetings did not return.
+    event = decision.events[0 if type(command) is Reinstate else -1]
+    effects = [effect_between(before, after) for _, (before, after) in changed_bookings(state, event)]
+    if caller.role == REQUESTER_ROLE and not all(map(room_requests.is_cancellation, effects)):
+        return room_requests.refuse_requester(command)
+    violation = next(filter(None, _check_event(state, term, caller.role, now, event, effects)), None)
+    return decision if violation is None else ReadResult(violation_result(command.transaction_id, violation))
+
+
+def _decide_faculty_request(
+    state: WriteModel, settings: DecisionSettings, term: Term, now: Moment, command: Reserve, now_us: int
+) -> Decision:
+    if find_bad_field(command) is None and not room_requests.is_retry(state, command):
+        try:
+            violation = find_rule_violation(term.rules, FACULTY_ROLE, command.fit or ANY, term.calendar, now)
+        except InvalidDates:
+            violation = None  # `decide_reserve` refuses these dates
+        if violation is not None:
+            return ReadResult(violation_result(command.transaction_id, violation))
+        if command.fit is not None and term.rules is not None and term.rules.lock_past:
+            command = command._replace(fit=starting_today(command.fit, now.day))
+    return decide_reserve(state, settings, command, now_us)
+
+
+def _check_event(
+    state: WriteModel, term: Term, role: str, now: Moment, event: Event, effects: list[BookingEffect]
+) -> Iterator[RuleViolation | None]:
+    assert term.rules is not None
+    rules, record = term.rules, record_of(event)
+    if isinstance(record, events.Confirmed):
+        hold = state.holds.find(record.faculty_id, event.request_id)
+        assert hold is not None
+        meetings = requested_meetings(events.recorded_requirements_of(hold.reserved) or ANY, term.calendar)
+        yield check_new_meetings(rules._replace(hours=()), role, meetings, now)  # new hours leave a hold alone
+    elif isinstance(record, events.Reinstated):
+        key = record.faculty_id, event.request_id
+        outcome, past = state.find_outcome(*key), term.past.get(key)
+        assert outcome is not None
+        kept_times = union(placement.times for placement in past.placements) if past else Times()
+        meetings = requested_meetings(outcome.fit, term.calendar)
+        returning_times = meetings.stored - kept_times - Times.during(record.skipped)
+        yield check_new_meetings(rules, role, meetings._replace(stored=returning_times), now)
+    for effect in effects:
+        yield from _check_effect(rules, role, now, effect)
+
+
+def _check_effect(rules: TermRules, role: str, now: Moment, effect: BookingEffect) -> Iterator[RuleViolation | None]:
+    gains_room = effect.added or any(move.to for move in effect.moved)
+    if gains_room and not rules.is_open_to(role):
+        yield RuleViolation(TERM_NOT_OPEN, {"open_to": rules.open_to})
+    locked_until = now if role == REQUESTER_ROLE else Moment(now.day, 0)
+    if rules.locks_past_for(role) and (past_meetings := altered_past_meetings(effect, locked_until)):
+        yield RuleViolation(PAST_LOCKED, {"date": str(past_meetings[0].day)})
+    if effect.requirements.hours:
+        for _, meetings in effect.added:
+            yield check_new_meetings(rules, role, meetings, now)

@@ -1,0 +1,55 @@
+"""Internal: what the request history keeps about the terms with rules, and about the requesters' bookings."""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_left
+from typing import Any
+
+from es.codec import Plain
+from projections.rooms.domain.term_rules import ROLES, Rejection, TermRules
+
+
+class RuleRecords:
+    """The rules of each term, the role of each event under them, and the owners and rejections of bookings by row."""
+
+    def __init__(self) -> None:
+        self.rules: dict[str, list[tuple[int, TermRules]]] = {}
+        """Each term's rules with the event that set them, oldest first."""
+        self.owners: dict[int, str] = {}
+        self.rows_by_owner: dict[str, list[int]] = {}
+        self.rejections: dict[int, Rejection] = {}
+        self._role_seqs = array("I")
+        self._roles = bytearray()
+        """For each event in `_role_seqs`, an index into ROLES."""
+
+    def add_owner(self, row: int, owner: str) -> None:
+        self.owners[row] = owner
+        self.rows_by_owner.setdefault(owner, []).append(row)
+
+    def add_role(self, seq: int, role: str) -> None:
+        self._role_seqs.append(seq)
+        self._roles.append(ROLES.index(role))
+
+    def role_at(self, seq: int) -> str | None:
+        index = bisect_left(self._role_seqs, seq)
+        is_recorded = index < len(self._role_seqs) and self._role_seqs[index] == seq
+        return ROLES[self._roles[index]] if is_recorded else None
+
+    def to_plain(self) -> Plain:
+        return (
+            tuple((term, tuple(changes)) for term, changes in self.rules.items()),
+            tuple(self.owners.items()),
+            tuple(self.rejections.items()),
+            self._role_seqs.tobytes(),
+            bytes(self._roles),
+        )
+
+    def restore(self, plain: Any) -> None:
+        rules, owners, rejections, role_seqs, roles = plain
+        for term, changes in rules:
+            self.rules[term] = [(seq, TermRules(*fields)) for seq, fields in changes]
+        for row, owner in owners:
+            self.add_owner(row, owner)
+        self.rejections = {row: Rejection(*fields) for row, fields in rejections}
+        self._role_seqs, self._roles = array("I", role_seqs), bytearray(roles)
