@@ -37,6 +37,8 @@ VERBS = {
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
     "undo-import": _LazyCommand("ops.rooms.imports.undo_import:undo_import", "Take back what an import changed."),
+    "approve": _LazyCommand("ops.rooms.bookings.answer:approve", "Approve lecturers' pending requests."),
+    "reject": _LazyCommand("ops.rooms.bookings.answer:reject", "Reject pending requests, with a reason."),
     "dismiss": _LazyCommand(
         "ops.rooms.bookings.dismiss:dismiss", "Remove a denied request from the pending decisions."
     ),
@@ -84,7 +86,19 @@ VERBS = {
 
 SECTIONS = {
     "Get started": ("tour", "demo", "up", "web"),
-    "Allocate rooms": ("today", "term", "request", "change", "import", "undo-import", "release", "dismiss", "room"),
+    "Allocate rooms": (
+        "today",
+        "term",
+        "request",
+        "approve",
+        "reject",
+        "change",
+        "import",
+        "undo-import",
+        "release",
+        "dismiss",
+        "room",
+    ),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "mail", "engine", "server", "witness", "faculty"),
     "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "upgrade"),

@@ -25,11 +25,13 @@ class Sender(NamedTuple):
     key      a key that acts in every role: a web interface's, or an operator's
     person   the person that `key` vouches for
     client   sends requests for rooms straight to the primary, under `key`
+    operator the person's principal as an operator, in which a web interface requests rooms for them
     """
 
     key: Principal | None = None
     person: Attribution = Attribution()
     client: DirectClient | None = None
+    operator: Principal | None = None
 
     def key_principal_for(self, role: Principal) -> Principal:
         return self.key or role
@@ -37,6 +39,8 @@ class Sender(NamedTuple):
     def attribution_for_role(self, role: Principal) -> Attribution:
         """Return what a message says about its origin. Only a web interface acts in a role other than its key's."""
         is_web = self.key is not None and self.key.kind == "web" and role != self.key
+        if role.kind == "program" and self.operator is not None:  # a term's rules exempt operators
+            role = self.operator
         return self.person._replace(role=str(role)) if is_web else self.person
 
 

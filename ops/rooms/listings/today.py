@@ -15,13 +15,26 @@ from ops.log.most_recent_log import log_options, query_longest_log
 from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
 from ops.terminal import time_zone
 from ops.terminal.options import NAME, ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table, printable_text
+from ops.terminal.output import (
+    CSV,
+    JSON,
+    TABLE,
+    XLSX,
+    format_count,
+    output_option,
+    print_rows,
+    print_table,
+    printable_text,
+)
 from ops.terminal.wrapping import echo
 from ops.text.dates import date_in_words
+from ops.text.effects import summarize_meetings
 from ops.text.today import closure_in_words, section_problem_in_words, term_position_in_words
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hour_texts
+from projections.rooms.domain.periods import Times
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
 from projections.rooms.queries.overview import Overview, empty_overview, overview_of, terms_on
@@ -31,6 +44,8 @@ COLUMNS: Final = (
     "kind", "section", "seats", "hours", "room", "room_seats", "larger_room", "first", "last", "faculty_id",
     "transaction", "detail",
 )  # fmt: skip
+REQUEST_COLUMNS: Final = ("term", "request", "owner", "deadline")
+PENDING_REQUEST: Final = "pending_request"
 FREE_COLUMNS: Final = ("date", "hour", "building", "rooms", "free")
 SHOWN: Final = 5
 """The number of rows of each kind that the table shows without --all."""
@@ -57,6 +72,9 @@ def today(
     rooms, and rooms that two terms were given at once. Past dates are left out, as are denied requests after
     `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
 
+    Pending requests of all terms follow, earliest deadline first. Answer them with `aulario approve` and `aulario
+    reject`. They add the fields "term", "request", "owner" and "deadline".
+
     With --free, count the rooms that are free for each whole hour. Before or after the term, its first or last day is
     counted. Like `aulario allocations`, this command reads a log.
 
@@ -67,27 +85,34 @@ def today(
       aulario today --faculty 1 -o csv > to-decide.csv
     """
     cluster = cluster.with_cached_configuration()
-    overviews = query_longest_log(
-        cluster, RequestHistory(), lambda history: _read_overviews(history, cluster, term, on)
-    )
     translate = get_translations("en")
+
+    def read_term_and_requests(history: RequestHistory) -> tuple[list[Overview], list[Mapping[str, Any]]]:
+        overviews = _read_overviews(history, cluster, term, on)
+        requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
+        return overviews, [_request_row(booking, translate) for booking in requests]
+
+    overviews, request_rows = query_longest_log(cluster, RequestHistory(), read_term_and_requests)
     if free:  # the first term's grid already accounts for the others
         _print_free_rooms(overviews[0], output, translate)
     elif output != TABLE:
         rows: list[Mapping[str, Any]] = []
         for overview in overviews:
             _print_heading(overview, output, translate)
-            term_field = {"term": overview.term} if overviews[1:] else {}
+            term_field = {"term": overview.term} if overviews[1:] or request_rows else {}
             rows += [{**row, **term_field} for row in _pending_decision_rows(overview, faculty_id, translate)]
-        print_rows(rows, (*COLUMNS, "term") if overviews[1:] else COLUMNS, output)
+        further_columns = REQUEST_COLUMNS if request_rows else ("term",) if overviews[1:] else ()
+        rows = [{**dict.fromkeys((*COLUMNS, *further_columns)), **row} for row in (*rows, *request_rows)]
+        print_rows(rows, (*COLUMNS, *further_columns), output)
     else:
         for index, overview in enumerate(overviews):
             if index:
                 click.echo()
             _print_heading(overview, output, translate)
-            _print_pending_decisions(
-                list(_pending_decision_rows(overview, faculty_id, translate)), None if show_all else SHOWN, translate
-            )
+            rows = list(_pending_decision_rows(overview, faculty_id, translate))
+            if overview is overviews[-1]:
+                rows += request_rows
+            _print_pending_decisions(rows, None if show_all else SHOWN, translate)
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
 
@@ -153,6 +178,25 @@ def _pending_decision_rows(
             yield common_fields | {"kind": CLOSED_ROOM, "room": room}
 
 
+def _request_row(booking: Booking, translate: Translations) -> Mapping[str, Any]:
+    meetings = booking.dated_times(Times.of(booking.hours))
+    [room] = booking.term.catalog.names(tuple(placement.room for placement in booking.placements))
+    return _date_range_fields(meetings, date.min) | {
+        "kind": PENDING_REQUEST,
+        "section": booking.name,
+        "seats": booking.requirements.seats or None,
+        "hours": hour_texts(booking.requirements.hours),
+        "room": room,
+        "faculty_id": booking.faculty_id,
+        "transaction": booking.transaction_id,
+        "detail": summarize_meetings(meetings, translate),
+        "term": booking.term.name,
+        "request": booking.number,
+        "owner": booking.owner,
+        "deadline": f"{time_zone.local_datetime(booking.deadline_us):%Y-%m-%d %H:%M}",
+    }
+
+
 def _date_range_fields(dated_times: DatedTimes, today: date) -> dict[str, Any]:
     days = [str(occurrence.day) for occurrence in dated_times.occurrences() if occurrence.day >= today]
     return {"first": days[0], "last": days[-1]} if days else {}
@@ -163,10 +207,14 @@ def _print_pending_decisions(rows: list[Mapping[str, Any]], limit: int | None, t
         click.echo(translate("today.nothing"))
     for kind, group in groupby(rows, key=itemgetter("kind")):
         kind_rows = list(group)
-        columns = ("room", "detail") if kind == CLOSED_ROOM else ("section", "seats", "detail")
-        title = f"\n{len(kind_rows)} {translate(f'today.kinds.{kind}', count=len(kind_rows))}"
-        click.echo(title)
-        print_table(kind_rows[:limit], columns)
+        if kind == PENDING_REQUEST:
+            click.echo(f"\n{format_count(len(kind_rows), 'pending request')}; see aulario approve and aulario reject")
+            print_table(kind_rows[:limit], ("request", "deadline", "owner", "section", "room", "detail"))
+        else:
+            click.echo(f"\n{len(kind_rows)} {translate(f'today.kinds.{kind}', count=len(kind_rows))}")
+            print_table(
+                kind_rows[:limit], ("room", "detail") if kind == CLOSED_ROOM else ("section", "seats", "detail")
+            )
         if limit is not None and len(kind_rows) > limit:
             click.echo(f"  and {len(kind_rows) - limit} more; use --all to list them")
 

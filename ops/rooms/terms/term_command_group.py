@@ -14,11 +14,12 @@ from ops.terminal.lazy_group import LazyGroup
         "dates": "ops.rooms.terms.term_dates:term_dates",
         "list": "ops.rooms.listings.allocations:list_terms",
         "open": "ops.rooms.terms.term_open:open_term",
+        "rules": "ops.rooms.terms.term_rules:term_rules",
         "use": "ops.rooms.terms.term_use:use",
     },
 )
 def term() -> None:
-    """List terms, open a term with a room file, set its dates, make it the current one, or close a finished term.
+    """List terms, open a term with a room file, set its dates and rules, make it the current one, or close it.
 
     \b
     Examples:

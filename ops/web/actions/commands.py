@@ -29,6 +29,7 @@ from ops.web.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.directory.commands import INVALID_GRANT
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.history.store import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.requests import RequestLifecycle
@@ -121,7 +122,7 @@ def sender_for_user(config: ClusterConfig, follower: LogFollower, person: Signed
     if not config.logged.is_active:
         return Sender()
     assert person is not None, "only a signed-in person can send a command"
-    return Sender(follower.primary.principal, person.attribution, follower.primary.connect())
+    return Sender(follower.primary.principal, person.attribution, follower.primary.connect(), person.operator)
 
 
 class CommandSender:
@@ -186,7 +187,11 @@ class CommandSender:
 
         Return the reply, or None if it is not known yet.
         """
-        reply = await self._ask_primary(principals.faculty(faculty_id), request, on_start, person, PATIENCE_S)
+        role = principals.faculty(faculty_id)
+        if (operator := operator_principal(person)) is not None and self._config.logged.format_level >= MOMENTS_LEVEL:
+            role = operator  # a term's rules exempt operators, who name a program instead of giving its id
+            request = request._replace(by_name=True) if isinstance(request, Reserve) else request
+        reply = await self._ask_primary(role, request, on_start, person, PATIENCE_S)
         assert reply is None or isinstance(reply, Proposal | Res)
         return reply
 

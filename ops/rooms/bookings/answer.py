@@ -1,0 +1,141 @@
+"""`aulario approve` and `aulario reject`: answer requesters' pending requests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Final
+
+import click
+
+from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import Res
+from ops.cluster.keys import parse_principal
+from ops.log.most_recent_log import query_longest_log
+from ops.rooms.operator_requests import OPERATOR
+from ops.services import room_requests
+from ops.services.room_requests import AnswerResult, InvalidAnswer, PlannedAnswer, plan_answer, send_answers
+from ops.services.sender import Sender
+from ops.terminal.exit_codes import OK, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, unreachable_cluster_advice
+from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
+from ops.terminal.wrapping import echo
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
+
+COLUMNS: Final = ("request", "title", "owner", "outcome", "detail")
+
+_requests_argument = click.argument("requests", metavar="REQUEST...", type=NAME, nargs=-1, required=True)
+_as_option = click.option(
+    "--as",
+    "principal",
+    type=parse_principal,
+    default=str(OPERATOR),
+    show_default=True,
+    metavar="operator:NAME",
+    help="Authenticate as this operator.",
+)
+
+
+@click.command()
+@_requests_argument
+@click.option("--room", type=NAME, help="Give this room instead of the one that was asked for.")
+@_as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def approve(
+    requests: tuple[str, ...], room: str | None, principal: Principal, cluster: ClusterOptions, output: str
+) -> None:
+    """Approve pending requests. REQUEST is a number that `aulario today` lists, or a transaction id.
+
+    The first answer to a request counts, so it is safe to repeat this command. A request whose first meeting has begun
+    is rejected instead. With --room, that room is checked first, and the request is approved and then moved.
+
+    Exit status 0 if every request is approved, 1 if one is not, 3 if no primary was reached or an outcome is unknown.
+
+    \b
+    Examples:
+      aulario approve 1207 1211 --dir cluster
+      aulario approve 1207 --room B-204
+    """
+    _answer(requests, partial(plan_answer, role=principal, approve=True, room=room or ""), principal, cluster, output)
+
+
+@click.command()
+@_requests_argument
+@click.option("--reason", type=NAME, required=True, help="The reason, which the requester sees.")
+@_as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def reject(requests: tuple[str, ...], reason: str, principal: Principal, cluster: ClusterOptions, output: str) -> None:
+    """Reject pending requests. REQUEST is a number that `aulario today` lists, or a transaction id.
+
+    The first answer to a request counts, so it is safe to repeat this command.
+
+    Exit status 0 if every request is rejected, 1 if one is not, 3 if no primary was reached or an outcome is unknown.
+
+    \b
+    Examples:
+      aulario reject 1207 --reason "exam week" --dir cluster
+    """
+    _answer(requests, partial(plan_answer, role=principal, approve=False, reason=reason), principal, cluster, output)
+
+
+def _answer(
+    requests: Sequence[str],
+    plan: Callable[[Booking], PlannedAnswer],
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+) -> None:
+    if principal.kind != "operator":  # a faculty's key belongs to its process, which accepts every proposal
+        raise click.UsageError(
+            f"--as {principal}: a command answers as an operator; coordinators use the web interface"
+        )
+
+    def plan_answers(history: RequestHistory) -> list[tuple[PlannedAnswer, dict[str, Any]]]:
+        bookings = {booking.number: booking for booking in (_find_request(history, text, cluster) for text in requests)}
+        planned = []
+        for number, booking in bookings.items():
+            try:
+                planned.append((plan(booking), {"request": number, "title": booking.name, "owner": booking.owner}))
+            except InvalidAnswer as error:
+                raise CommandExit(printable_text(f"could not answer request {number}: {error}"), REFUSED) from None
+        return planned
+
+    answers, rows = zip(*query_longest_log(cluster, RequestHistory(), plan_answers, quiet=True), strict=True)
+    interrupt_on_signals()
+    with defer_interrupts():
+        results = send_answers(cluster.load_configuration(), Sender(principal), answers)
+    for row, result in zip(rows, results, strict=True):
+        row.update(outcome=result.outcome, detail=_describe_result(result))
+    print_rows(rows, COLUMNS, output)
+    if any(result.outcome == room_requests.UNKNOWN for result in results):
+        echo(
+            "\n".join(("It is safe to repeat the command.", *unreachable_cluster_advice(cluster.cluster_flag))),
+            err=True,
+        )
+        raise click.exceptions.Exit(UNREACHABLE)
+    raise click.exceptions.Exit(OK if all(result.is_as_asked for result in results) else REFUSED)
+
+
+def _find_request(history: RequestHistory, text: str, cluster: ClusterOptions) -> Booking:
+    by_number = history.find_booking(int(text)) if text.isascii() and text.isdecimal() else None
+    for booking in filter(None, (by_number, *reversed(history.bookings_with_id(text)))):
+        if booking.owner:
+            return booking
+    today = pasteable_command("today", (), cluster.cluster_flag)
+    raise CommandExit(f"there is no request {printable_text(text)}; `{today}` lists the pending requests", REFUSED)
+
+
+def _describe_result(result: AnswerResult) -> str:
+    move = result.planned.move
+    if result.is_as_asked:
+        return "" if move is None else f"in room {move.changes[0].to}"
+    if result.outcome == room_requests.APPROVED:
+        return "it had been approved already; use `aulario release` to cancel it"
+    if result.outcome == room_requests.REJECTED:
+        return "it had been rejected or withdrawn already, or its first meeting has begun"
+    reason = (result.reply.reason or "") if isinstance(result.reply, Res) else ""
+    return f"it keeps its room: {reason}" if result.outcome == room_requests.APPROVED_NOT_MOVED else reason

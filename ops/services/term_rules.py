@@ -1,0 +1,32 @@
+"""Read and write a term's opening hours as people type them."""
+
+from __future__ import annotations
+
+from itertools import groupby
+
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, format_time_of_day, weekdays_by_time
+
+
+def parse_opening_hours(text: str) -> Hours:
+    """Parse hours such as `Mo-Fr 7-21, Sa 8-13`. An empty text or `any` means no limit. Raises ValueError."""
+    from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError  # slow to import
+
+    if text.strip().lower() in ("", "any"):
+        return ()
+    try:
+        return MeetingTimeParser([text]).read(text)
+    except TimeParseError as error:
+        raise ValueError(str(error)) from None
+
+
+def format_opening_hours(hours: Hours) -> str:
+    """Return hours in a form that `parse_opening_hours` reads: `Mo-Fr 07:00-21:00, Sa 08:00-13:00`."""
+    ranges = []
+    for (start, end), weekdays in weekdays_by_time(hours).items():
+        times = f"{format_time_of_day(start * SLOT_MINUTES)}-{format_time_of_day(end * SLOT_MINUTES)}"
+        for _, run in groupby(enumerate(weekdays), key=lambda pair: pair[1] - pair[0]):  # consecutive days
+            days = [day for _, day in run]
+            separator = "-" if len(days) > 2 else " "  # the parser finds Mo-Tu ambiguous
+            names = separator.join(DAYS[day].title() for day in dict.fromkeys((days[0], days[-1])))
+            ranges.append((days[0], start, f"{names} {times}"))
+    return ", ".join(text for _, _, text in sorted(ranges))
