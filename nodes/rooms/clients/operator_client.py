@@ -217,6 +217,7 @@ class _ServerConnection:
         self._request, self._context, self._security = request, context, security
         self._payload = payload_of(request)
         self._is_open = self._was_listening = self._was_authenticated = self._is_answered = False
+        self._rounds_waited, self._rounds_per_attempt = 0, 1
         self.socket: Socket
         self.events: Socket
         self.monitor: AuthMonitor
@@ -245,9 +246,15 @@ class _ServerConnection:
         return self.is_refused and elapsed_us >= REFUSED_US
 
     def send_request(self) -> None:
-        """Send the request on a new connection, unless it is still queued for a connection in progress."""
-        if self._is_open and not self.monitor.was_let_in and not self._is_answered:
-            return
+        """Send the request on a new connection, unless it is still queued or its reply may only be late."""
+        if self._is_open and not self._is_answered:
+            if not self.monitor.was_let_in:
+                return
+            self._rounds_waited += 1
+            if self._rounds_waited < self._rounds_per_attempt and not self.monitor.was_cut_off:
+                return
+            self._rounds_per_attempt *= 4  # closing the connection discards the reply of a server that is only slow
+        self._rounds_waited = 0
         self.disconnect()
         self.socket, self.events = sockets.connect_monitored_req(
             self._context, self._endpoint, self._principal, self._security

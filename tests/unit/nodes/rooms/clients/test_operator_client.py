@@ -43,7 +43,7 @@ def context() -> Iterator[Context]:
 
 
 @contextmanager
-def servers(**scripts: list[Res | TermClosedReply | bytes | None]) -> Iterator[dict[str, str]]:
+def servers(delay_s: float = 0, **scripts: list[Res | TermClosedReply | bytes | None]) -> Iterator[dict[str, str]]:
     """Run scripted servers and yield their endpoints by name. Each repeats its last reply; None sends no reply."""
     context = sockets.context()
     routers = {name: sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN) for name in scripts}
@@ -60,7 +60,7 @@ def servers(**scripts: list[Res | TermClosedReply | bytes | None]) -> Iterator[d
                 route, *_ = router.recv_multipart()
                 script = scripts[names[router]]
                 answer: Any = script.pop(0) if len(script) > 1 else script[0]
-                if answer is not None:
+                if answer is not None and not stop_event.wait(delay_s):
                     payload = answer if isinstance(answer, bytes) else wire.encode(answer, Encoding.MSGPACK)
                     with suppress(zmq.ZMQError):  # the client already has an answer and has disconnected
                         router.send_multipart([route, b"", payload])
@@ -99,6 +99,14 @@ def test_unresponsive_server_is_ignored_once_another_server_replies(context: Con
         reply = ask(context, endpoints, CLOSE, LONG_US)
     assert isinstance(reply, ServerReply)
     assert reply.answer == CLOSED
+
+
+@pytest.mark.slow
+def test_server_that_always_takes_longer_than_a_round_is_heard(context: Context) -> None:
+    with servers(delay_s=1.3 * ROUND_US / 1e6, a=[RELEASED]) as endpoints:
+        reply = ask(context, endpoints, RELEASE, 10 * ROUND_US)
+    assert isinstance(reply, ServerReply)
+    assert reply.answer == RELEASED
 
 
 def test_reply_with_status_invalid_is_returned_to_the_caller(context: Context) -> None:
