@@ -4,6 +4,7 @@
     allowed/NAME.FINGERPRINT.toml    0644: an allowed public key (nodes.keys.allow_list)
     public/NAME.FINGERPRINT.toml     0644: a public key that was created on this host but is not allowed on it
     revoked/NAME                     empty: the principal's last key was revoked, and none has been allowed since
+    revoked/FINGERPRINT              empty: this key was revoked, and has not been allowed since
     machines/MACHINE.toml            0644: the keys of each machine (nodes.keys.machine_keys)
 
 NAME is the principal's text form with `-` for `:` and `/`, and `all` for `*`. It is unique, because kinds contain no
@@ -142,7 +143,7 @@ def allowed_directory(directory: Path) -> Path:
 
 
 def revoked_directory(directory: Path) -> Path:
-    """Return the directory of marker files for revoked principals.
+    """Return the directory of marker files for revoked principals and keys.
 
     Without a marker, a revoked principal whose secret key is on another host would automatically get a new key.
     """
@@ -237,7 +238,8 @@ def add_to_allow_list(directory: Path, public_keys: PublicKeys) -> None:
                 f"{allowed_dir} is full ({len(names)} files, limit {ALLOWED_FILES_MAX}); revoke unused keys"
             )
     _store_public(allowed_dir / name, public_keys)
-    (revoked_directory(directory) / file_name(public_keys.principal)).unlink(missing_ok=True)
+    for marker in (file_name(public_keys.principal), public_keys.fingerprint):
+        (revoked_directory(directory) / marker).unlink(missing_ok=True)
 
 
 def save_public_key(directory: Path, public_keys: PublicKeys) -> None:
@@ -256,6 +258,7 @@ def remove_from_allow_list(directory: Path, principal: Principal, fingerprint: s
     if removed and removed == current:
         create_marker_file(revoked_directory(directory) / name)
     for key in removed:
+        create_marker_file(revoked_directory(directory) / key)
         (allowed_dir / f"{name}.{key}.toml").unlink(missing_ok=True)
     if removed:
         flush_directory(allowed_dir)
@@ -265,6 +268,11 @@ def remove_from_allow_list(directory: Path, principal: Principal, fingerprint: s
 def is_principal_revoked(directory: Path, principal: Principal) -> bool:
     """Return whether the principal's last key was revoked on this host and none has been allowed since."""
     return (revoked_directory(directory) / file_name(principal)).exists()
+
+
+def is_key_revoked(directory: Path, fingerprint: str) -> bool:
+    """Return whether a key was revoked on this host. Release 0.3.0 and earlier ones did not record that."""
+    return (revoked_directory(directory) / fingerprint).exists()
 
 
 def list_allow_list_files(directory: Path) -> tuple[tuple[str, str], ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -21,6 +22,7 @@ from nodes.keys.public_keys import (
     FINGERPRINT_CHARS,
     PublicKeys,
     allowed_directory,
+    is_key_revoked,
     load_public_key,
     public_directory,
     public_key_file_name,
@@ -29,6 +31,7 @@ from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import KINDS
 from ops.cluster.grants.commands import log_key_revocations
 from ops.config.application_lookup import principal_kinds
+from ops.terminal.confirmation import ask_confirmation
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, directory_option, format_cluster_flag, load_configuration
 from ops.terminal.output import CSV, JSON, TABLE, natural_sort_key, output_option, print_rows
@@ -132,12 +135,18 @@ def list_keys(directory: Path, config_file: Path | None, output: str) -> None:
 def allow(file: Path, directory: Path, config_file: Path | None) -> None:
     """Allow a key that was created on another host, given its public file.
 
+    If the key was revoked on this host, you are asked to confirm. Without a terminal, a warning is printed instead.
+
     \b
     Example:
       aulario keys allow /media/usb/server-b.4f1c09a2b7d85e63.toml --dir cluster
     """
     config = load_configuration(directory, config_file)
     public_keys = load_public_key(file, principal_kinds(config))
+    if is_key_revoked(config.keys, public_keys.fingerprint):
+        problem = f"key {public_keys.fingerprint} of {public_keys.principal} was revoked on this host"
+        click.echo(f"warning: {problem}; allowing it gives access to anyone who has a copy of its secret", err=True)
+        ask_confirmation("Allow it again?", yes=not sys.stdin.isatty())
     other_keys = allow_key(config.keys, public_keys)
     allowed = f"allowed: {public_keys.principal} {public_keys.fingerprint}"
     with report_outcome_if_stdout_fails(allowed):

@@ -272,7 +272,7 @@ def test_key_files_created_by_root_belong_to_the_directory_owner(tmp_path: Path)
     make_keys(directory, WITNESS, let_in=True)
     rotate_keys(directory, WITNESS, keep_old=False)
     owners = {path.name: path.stat().st_uid for path in directory.rglob("*")}
-    assert len(owners) == 5
+    assert len(owners) == 7
     assert set(owners.values()) == {54_321}
 
 

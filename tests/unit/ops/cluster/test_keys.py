@@ -25,7 +25,7 @@ from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 
 
-def aulario(*arguments: str | Path) -> Result:
+def aulario(*arguments: str | Path, answer: str | None = None) -> Result:
     """Run a command in this process."""
 
     @click.command(context_settings={"ignore_unknown_options": True})
@@ -33,7 +33,7 @@ def aulario(*arguments: str | Path) -> Result:
     def main(words: tuple[str, ...]) -> None:
         run_and_exit(lambda: cli.main(words, prog_name="aulario", standalone_mode=False))
 
-    return CliRunner().invoke(main, [*map(str, arguments)])
+    return CliRunner().invoke(main, [*map(str, arguments)], input=answer)
 
 
 @pytest.fixture
@@ -122,6 +122,25 @@ def test_key_created_on_one_host_is_allowed_and_revoked_on_another(cluster: Path
     assert refused(cluster, 1, "revoke", "operator:ana") == (
         f"Error: no key of operator:ana is allowed in {cluster}/keys/allowed\n"
     )
+
+
+def test_allowing_a_revoked_key_needs_confirmation_at_a_terminal_and_warns_a_script(
+    cluster: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    old = fingerprint_of(cluster)
+    path = shutil.copy(str(rows_by_principal(cluster)["program:1/*"]["file"]), cluster)
+    keys(cluster, "rotate", "program:1/*")
+    warning = f"warning: key {old} of program:1/* was revoked on this host"
+
+    with monkeypatch.context() as patch:
+        patch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
+        result = aulario("keys", "allow", path, "--dir", cluster, answer="n\n")
+    assert (result.exit_code, warning in result.stderr) == (1, True)
+    assert old not in [row["fingerprint"] for row in rows(cluster)]
+
+    result = aulario("keys", "allow", path, "--dir", cluster)
+    assert (result.exit_code, warning in result.stderr) == (0, True)
+    assert keys(cluster, "allow", path).startswith("allowed"), "it is no longer revoked"
 
 
 def test_rotate_prints_the_new_key_and_the_commands_for_other_hosts(cluster: Path, tmp_path: Path) -> None:
