@@ -183,7 +183,7 @@ def describe_process(answer: Plain) -> str:
 _COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk")
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
-    "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness",
+    "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness", "format_level",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap")

@@ -1,4 +1,4 @@
-"""Causes that are differences between machines: revoked or unknown keys, and settings."""
+"""Causes that are differences between machines: revoked or unknown keys, settings, and an unfinished upgrade."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Final
 from nodes.keys.allow_list import PROCESS_KINDS
 from ops.cluster.diagnosis.cause import Cause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
 ALLOW_LISTS: Final = "allow-lists"
 """Explained like a process, so that a rejected key hides the difference between the allow-lists."""
@@ -77,6 +78,16 @@ def find_different_allow_lists(cluster: Observations) -> Iterator[Cause]:
         step = [Text("compare_keys", option=cluster.observer["cluster_option"])]
         blocks = _has_blocked_link(cluster, labels) and any(kind in PROCESS_KINDS for kind in kinds)
         yield Cause(problem, None, step, labels if blocks else (), symptom_of=[ALLOW_LISTS], is_warning=not blocks)
+
+
+def find_unfinished_upgrade(cluster: Observations) -> Iterator[Cause]:
+    if cluster.primary is None:
+        return
+    level = cluster.servers[cluster.primary].get("format_level")  # a chat and earlier releases report none
+    if level is not None and level < NEWEST_LEVEL:
+        step = Text("finish_upgrade", option=cluster.observer["cluster_option"])
+        problem = Text("upgrade_unfinished", level=level, newest=NEWEST_LEVEL)
+        yield Cause(problem, cluster.machine_of[cluster.primary], [step], is_warning=True)
 
 
 def _has_blocked_link(cluster: Observations, labels: Collection[str]) -> bool:

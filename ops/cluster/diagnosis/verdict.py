@@ -31,6 +31,7 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_waiting_interfaces,
     replication_causes.find_clock_skew,
     process_causes.find_certificate_problems,
+    mismatch_causes.find_unfinished_upgrade,
 )
 """Each comes before those that find its symptoms."""
 

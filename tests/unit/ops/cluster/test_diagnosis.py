@@ -10,6 +10,7 @@ import pytest
 from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
 from ops.cluster.status_polling import process_entries, process_label
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from tests.unit.ops.text.test_translations import fields
 
 RECORDINGS = Path(__file__).with_name("observations")
@@ -114,6 +115,19 @@ def test_independent_causes_are_each_named_and_warnings_come_last():
     assert codes(status) == ["disk_read_only", "blocked_link", "disk_filling", "clock_behind"]
     assert diagnosis.summary.startswith("at risk: no server can take over from server-a")
     assert diagnosis.causes[-1].message == "warning: clock skew: log time is 3,600 s ahead of the clock of server-a"
+
+
+@pytest.mark.parametrize(
+    ("level", "expected"), [(0, True), (NEWEST_LEVEL - 1, True), (NEWEST_LEVEL, False), (None, False)]
+)
+def test_unfinished_upgrade_is_a_warning_that_names_the_command(level, expected):
+    status, processes = recorded("healthy")
+    processes["server-a"]["format_level"] = level  # a chat has none
+    processes["server-b"]["format_level"] = 0  # a backup may still be replaying
+    diagnosis = diagnose(status)
+    assert (diagnosis.verdict, why_not_ready(status)) == ("healthy", None)
+    assert codes(status) == (["upgrade_unfinished"] if expected else [])
+    assert all("`aulario upgrade finish --dir cluster`" in cause.next_step for cause in diagnosis.causes)
 
 
 def test_connections_that_fail_in_both_directions_are_one_cause():
