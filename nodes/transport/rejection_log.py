@@ -70,6 +70,10 @@ class RejectionLog(Collector):
                   key
         """
         self.counts[listener_name, reason] += 1
+        if reason == LEFT:
+            # A command connects to every server, and exits as soon as the primary has answered.
+            logger().debug("peer disconnected during the handshake", socket=listener_name, address=address)
+            return
         second = now_us // 1_000_000
         if second != self._current_second:
             if self._suppressed_count:

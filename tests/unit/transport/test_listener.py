@@ -365,8 +365,10 @@ def test_invalid_handshake_is_refused_and_counted(
 def test_connection_closed_without_a_handshake_is_counted_as_left(harness: ListenerHarness) -> None:
     host, port = harness.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
-    harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))
+    with capture_logs() as lines:
+        harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))
     assert harness.refusal_counts() == {rejection_log.LEFT: 1}
+    assert [line["log_level"] for line in lines] == ["debug"], "commands leave like this once the primary has answered"
 
 
 @pytest.mark.slow
