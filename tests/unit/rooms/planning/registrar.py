@@ -41,8 +41,8 @@ class Registrar:
     """
 
     def __init__(self, *, has_dates=False, is_activated=False):
-        self.driver, self.programs, self.import_id = campus(lambda _: self.now), {}, ""
         self.now, self._history = datetime(2026, 8, 1), RequestHistory()  # noqa: DTZ001 - local time
+        self.driver, self.programs, self.import_id = campus(lambda _: self.now), {}, ""
         if is_activated:
             self.driver.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         if has_dates:
