@@ -166,6 +166,17 @@ groups:
           description: "Another web interface serves its users."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#webinterfacemissing"
 
+      - alert: MailDelayed
+        expr: |
+          max by (cluster) (aulario_mail_oldest_unsent_seconds) > 1800
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mail of cluster {{ $labels.cluster }} is delayed"
+          description: "A notice has waited for more than 30 minutes. After 24 hours it is dropped."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#maildelayed"
+
       - alert: EngineMissing
         expr: |
           rsm_engine_up == 0 unless on (cluster, instance) up == 0

@@ -1354,3 +1354,28 @@ tests:
       - alertname: ExpirySpike
         eval_time: 7m15s
         exp_alerts: []
+
+  - name: the relay is down for forty minutes
+    interval: 1m
+    input_series:
+      - series: 'aulario_mail_oldest_unsent_seconds{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "0+60x40 0+0x5"
+      - series: 'aulario_mail_oldest_unsent_seconds{cluster="c", instance="web-b", job="aulario-web"}'
+        values: "0+60x40 0+0x5"
+    alert_rule_test:
+      - alertname: MailDelayed
+        eval_time: 25m
+        exp_alerts: []
+      - alertname: MailDelayed
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "A notice has waited for more than 30 minutes. After 24 hours it is dropped."
+              runbook_url: "docs/operate/troubleshooting.md#maildelayed"
+              summary: "Mail of cluster c is delayed"
+      - alertname: MailDelayed
+        eval_time: 43m
+        exp_alerts: []

@@ -214,6 +214,15 @@ _SHORTAGES: Final = Row(
             (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "holds"),),
             kind=Kind.BARS,
         ),
+        Panel(
+            "Unsent mail",
+            "Age of the oldest notice that has not reached the relay. Notices are collected for up to ten minutes.",
+            SECONDS,
+            (Query(f"max by (cluster) ({peak('aulario_mail_oldest_unsent_seconds')})", "oldest notice"),),
+            (Limit(None, GOOD), Limit(1800, BAD)),
+            width=24,
+            no_data="Appears when Prometheus reaches a web interface",
+        ),
     ),
 )
 

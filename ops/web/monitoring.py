@@ -25,6 +25,7 @@ from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
 from ops.web.https import ReloadingCertificate
 from ops.web.live.log_follower import LogFollower
+from ops.web.mail.sender import RESULTS, MailSender
 
 PATTERN: Final = "web"
 
@@ -36,13 +37,14 @@ def serve_monitoring_endpoints(
     interface: WebInterfaceConfig,
     follower: LogFollower,
     certificate: ReloadingCertificate | None = None,
+    mail: MailSender | None = None,
 ) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
             status=partial(_build_status, config, directory, interface, follower, certificate),
-            registry=build_registry(_WebMetrics(config, follower)),
+            registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail)),
             ready=lambda: follower.why_not_ready() is None,
         )
     except BindFailed as error:
@@ -96,6 +98,8 @@ class _WebMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         is_ready = self._follower.why_not_ready() is None
         yield GaugeMetricFamily("aulario_web_ready", "1 while this interface is level with a primary.", value=is_ready)
+        pending_count = self._follower.history.pending_request_count
+        yield GaugeMetricFamily("aulario_pending_requests", "Requests that await an approval.", value=pending_count)
         client = self._follower.primary.client
         if client is None:
             return
@@ -115,3 +119,31 @@ class _WebMetrics(Collector):
                 results.add_metric([status, PATTERN, str(faculty_id)], client.results[faculty_id, status])
         yield results
         yield info
+
+
+class _MailMetrics(Collector):
+    """Report the mail that this interface has sent. All values are zero while mail is turned off."""
+
+    def __init__(self, mail: MailSender | None) -> None:
+        self._mail = mail
+
+    def collect(self) -> Iterator[Metric]:
+        mail = self._mail
+        messages = CounterMetricFamily(
+            "aulario_mail_messages",
+            "Messages by result: sent, refused (by the relay), no_address (for a name) or expired (after 24 hours).",
+            labels=["result"],
+        )
+        for result in RESULTS:
+            messages.add_metric([result], mail.results[result] if mail else 0)
+        yield messages
+        yield CounterMetricFamily(
+            "aulario_mail_errors",
+            "Attempts to send mail that failed and are retried.",
+            value=mail.errors if mail else 0,
+        )
+        yield GaugeMetricFamily(
+            "aulario_mail_oldest_unsent_seconds",
+            "Age of the oldest notice that has not reached the relay.",
+            value=mail.oldest_unsent_s if mail else 0,
+        )

@@ -26,6 +26,7 @@ from ops.web.https import HttpsListener
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
 from ops.web.live_updates import LiveUpdateHub
+from ops.web.mail.sender import MailSender
 from ops.web.monitoring import serve_monitoring_endpoints
 from ops.web.readiness import ReadinessMiddleware
 from ops.web.rooms.app import build_app
@@ -49,15 +50,25 @@ MESSAGE_BYTES_MAX = 32 << 10
 
 
 class _WebServer(uvicorn.Server):
-    """A uvicorn server that adds an HTTPS listener, and shuts down promptly even while pages are connected."""
+    """A uvicorn server that adds HTTPS and the mail, and shuts down promptly even while pages are connected."""
 
-    def __init__(self, config: uvicorn.Config, hub: LiveUpdateHub, https: HttpsListener | None = None) -> None:
+    def __init__(
+        self,
+        config: uvicorn.Config,
+        hub: LiveUpdateHub,
+        https: HttpsListener | None = None,
+        mail: MailSender | None = None,
+    ) -> None:
         super().__init__(config)
         self._live_update_hub = hub
         self._https = https
+        self._mail = mail
+        self._mail_task: asyncio.Task[None] | None = None
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
+        if self._mail is not None and self.started:
+            self._mail_task = asyncio.create_task(self._mail.run())
         if self._https is None or not self.started:
             return
         # uvicorn itself encrypts either all of its sockets or none.
@@ -72,6 +83,8 @@ class _WebServer(uvicorn.Server):
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         self._live_update_hub.close()
+        if self._mail_task is not None:
+            self._mail_task.cancel()
         await super().shutdown(sockets)
 
 
@@ -158,6 +171,8 @@ def serve(
         timeout_graceful_shutdown=GRACE_S,
         timeout_keep_alive=KEEP_ALIVE_S,
     )
-    server = _WebServer(settings, hub, https)
-    with serve_monitoring_endpoints(config, directory, interface, follower, certificate), suppress(KeyboardInterrupt):
+    mail = MailSender(config, config.mail, directory, follower) if config.mail and config.mail.enabled else None
+    server = _WebServer(settings, hub, https, mail)
+    monitoring = serve_monitoring_endpoints(config, directory, interface, follower, certificate, mail)
+    with monitoring, suppress(KeyboardInterrupt):
         server.run(listeners)

@@ -22,7 +22,7 @@ PROMETHEUS = GRAFANA / "prometheus"
 ALERT_NAMES = (
     "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
     "ClockSkew", "ApplicationErrors",
-    "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing",
+    "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing", "MailDelayed",
     "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
     "LimitReached", "LabsExhausted", "NotEnoughRooms", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling",
     "NoLockService", "StorageDown", "StoreMissing", "ScreensMissEvents",

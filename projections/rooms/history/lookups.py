@@ -63,6 +63,11 @@ class HistoryLookups(RoomOccupants):
         """Return a requester's bookings of all terms and states, oldest first."""
         return [self.booking(row) for row in self.rule_records.rows_by_owner.get(owner, ())]
 
+    @property
+    def pending_request_count(self) -> int:
+        """The length of `pending_requests()`. Another thread may read it while events are applied."""
+        return sum(not self.answered[row] for row in list(self.rule_records.owners))
+
     def pending_requests(self, term: str | None = None, faculty_ids: Collection[int] | None = None) -> list[Booking]:
         """Return the requesters' requests that await an answer, earliest deadline first."""
         rows = [row for row in self.rule_records.owners if not self.answered[row] and term in (None, self.term_of(row))]

@@ -28,11 +28,11 @@ def net_effect(step: Step, now: Moment | None = None) -> BookingEffect:
 
 
 def without_ended_meetings(state: BookingState, now: Moment) -> BookingState:
-    calendar, hours = state.calendar, state.requirements.times
+    calendar = state.calendar
     if calendar is None:
         return state
-    if hours:
-        ended = meetings_ending_in(hours, times_between(Moment(calendar.first, 0), now, calendar))
+    if state.requirements.hours:
+        ended = meetings_ending_in(state.requirements, times_between(Moment(calendar.first, 0), now, calendar))
     else:
         ended = calendar.days(None, now.day - timedelta(days=1))
     return state._replace(released=state.released | ended)

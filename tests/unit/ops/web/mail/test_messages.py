@@ -1,0 +1,262 @@
+"""Who gets a message about a range of events, and what it says."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from email import message_from_bytes, policy
+
+import pytest
+
+from nodes.config.mail import MailConfig
+from ops.web.mail.messages import draft_messages
+from ops.web.mail.relay import Draft, build_message
+from projections.rooms.commands import (
+    Amendment,
+    Answer,
+    Change,
+    CloseTerm,
+    CorrectPlacements,
+    OpenTerm,
+    Release,
+    Reserve,
+    SetTermDates,
+    SetTermRules,
+)
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import RequestHistory
+from tests.unit.rooms.directory.office import Office
+
+TERM, OPERATOR, FACULTY = "2026-2", "operator:local", "faculty:1"
+OLGA, LUIS = Attribution("Olga Núñez", PROXY, role=OPERATOR), Attribution("Luis", PROXY, role=FACULTY)
+CONFIG = MailConfig(
+    "smtp.example.edu:587",
+    "rooms@example.edu",
+    "https://rooms.example.edu",
+    domain="example.edu",
+    language="en",
+    faculties={1: "science@example.edu"},
+)
+ANA = "owner:ana"
+
+
+class Campus(Office):
+    def __init__(self):
+        super().__init__()
+        self.set_log_time("2026-09-01 10:00")
+        self.change(FormatLevelRaised(2))
+        rooms = tuple(Room(name, "classroom", "Main", 40) for name in ("Ceiba", "Nogal", "Booth"))
+        self.run(OpenTerm("open", TERM, rooms, OPERATOR))
+        self.run(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18"))
+        self.run(SetTermRules("rules", TERM, OPERATOR, "everyone", without_approval=("Booth",)))
+        self.sent_seq = 0
+
+    def run(self, command):
+        count = len(self.batches)
+        answer = self.do(command)
+        assert len(self.batches) > count, answer
+
+    def ask(self, title="Thesis defense", name="Ana", room="Ceiba", day="2026-10-14"):
+        requirements = Requirements(dates=((day, 600, 720),))
+        request = Reserve(title, 1, "Science", 0, title, TERM, 1, 0, fit=requirements, planned=room, by_name=True)
+        self.run(request._replace(attribution=Attribution(name, PROXY, role="requester")))
+
+    def answer(self, accept=True, by=LUIS, reason=""):
+        self.run(Answer("Thesis defense", 1, accept, by, reason))
+
+    def book_course(self, name="Calculus", hours="MO 08:00-10:00"):
+        requirements = Requirements(20, hours=parse_meeting_times([hours]))
+        fields = {"fit": requirements, "planned": "Ceiba", "by_name": True, "accept": True}
+        self.run(Reserve(name, 1, "Science", 0, name, TERM, 1, 0, **fields))
+
+    def correct(self, by=OLGA, reason="painting", **fields):
+        self.run(CorrectPlacements(f"c{len(self.batches)}", TERM, by.role, reason, attribution=by, **fields))
+
+    def move(self, name="Calculus", room="Ceiba", to="Nogal", **fields):
+        self.correct(changes=(Change(1, name, room, to),), **fields)
+
+    def mail(self, config=CONFIG):
+        """Return the messages about the events since the last call."""
+        history = RequestHistory.of(self.batches)
+        first_seq, self.sent_seq = self.sent_seq + 1, history.seq
+        return draft_messages(history, config, first_seq, history.seq)
+
+
+@pytest.fixture
+def campus():
+    return Campus()
+
+
+def lines_of(draft):
+    """Return the lines about the first booking, without its link."""
+    return draft.body.partition("\nhttps://")[0].splitlines()
+
+
+def test_request_approval_and_closure_reach_the_right_people(campus):
+    campus.ask()
+    [request] = campus.mail().values()
+    assert request[:2] == ("science@example.edu", "Room request to answer: Thesis defense")
+    booking = ["Thesis defense", "When: October 14, 10:00–12:00 (term 2026-2)"]
+    assert lines_of(request) == [*booking, "Where: Ceiba", "Requested by Ana. Please approve or reject it."]
+    [number] = [each.number for each in RequestHistory.of(campus.batches).pending_requests()]
+    assert f"\nhttps://rooms.example.edu/solicitudes/{number}\n" in request.body
+
+    campus.answer()
+    [approval] = campus.mail().values()
+    assert approval[:2] == ("ana@example.edu", "Room request approved: Thesis defense")
+    assert lines_of(approval) == [*booking, "Where: Ceiba", "Approved by Luis."]
+
+    campus.move("Thesis defense", closes=("Ceiba",))
+    mail = campus.mail()
+    assert list(mail) == [FACULTY, ANA]
+    assert lines_of(mail[ANA]) == [*booking, "Nogal instead of Ceiba", "Changed by Olga Núñez.", "Reason: painting"]
+
+
+def expire(campus):
+    campus.set_log_time("2026-09-09 10:00")
+    campus.expire()
+
+
+@pytest.mark.parametrize("language", ["en", "es"])
+@pytest.mark.parametrize(
+    ("end", "subject", "last_lines"),
+    [
+        (lambda campus: campus.answer(False, reason="exams"), "rejected", "Rejected by Luis.\nReason: exams"),
+        (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nReason: painting"),
+        (lambda campus: campus.run(CloseTerm(TERM, OPERATOR)), "rejected", "The term was closed"),
+        (expire, "expired", "Nobody answered"),
+    ],
+)
+def test_requester_hears_why_a_request_ended(campus, language, end, subject, last_lines):
+    campus.ask()
+    campus.mail()
+    end(campus)
+    [draft] = campus.mail(replace(CONFIG, language=language)).values()
+    assert draft.address == "ana@example.edu"
+    if language == "en":
+        assert draft.subject == f"Room request {subject}: Thesis defense"
+        assert last_lines in draft.body
+    else:
+        assert "Cuándo: 14 de octubre, 10:00–12:00" in draft.body
+
+
+def test_approval_with_another_room_is_one_notice(campus):
+    campus.ask()
+    campus.answer()
+    campus.move("Thesis defense", by=LUIS, reason="larger")
+    [draft] = campus.mail().values()  # the faculty need not hear of a request that is already answered
+    assert lines_of(draft)[2:] == ["Where: Nogal", "Nogal instead of Ceiba", "Approved by Luis.", "Reason: larger"]
+
+
+def test_nobody_hears_of_their_own_actions(campus):
+    ana = Attribution("Ana", PROXY, role="requester")
+    campus.ask("Granted at once", room="Booth")
+    campus.ask("Withdrawn", day="2026-10-15")
+    campus.run(Answer("Withdrawn", 1, False, ana))
+    campus.ask(name="LUIS")
+    campus.answer(by=LUIS)
+    campus.book_course()
+    campus.move(by=LUIS)
+    assert campus.mail() == {}
+    campus.move(room="Nogal", to="Ceiba")
+    campus.run(Release("Calculus", 1, FACULTY, "not offered"))
+    assert campus.mail() == {}
+
+
+def test_change_that_is_undone_in_the_same_range_causes_no_message(campus):
+    campus.book_course()
+    campus.move()
+    campus.move(room="Nogal", to="Ceiba")
+    assert campus.mail() == {}
+
+
+def test_past_meetings_are_left_out(campus):
+    campus.book_course()
+    campus.set_log_time("2026-10-12 10:00")  # a Monday, at the end of the meeting
+    campus.move(last="2026-10-12")
+    assert campus.mail() == {}
+    campus.move(room="Nogal", to="Booth", last="2026-10-12")
+    campus.move(first="2026-10-19", last="2026-10-26")
+    assert lines_of(campus.mail()[FACULTY])[1:3] == [
+        "When: Mon 8:00–10:00, October 19 to December 14 (term 2026-2)",
+        "Nogal instead of Ceiba, October 19 to 26",
+    ]
+
+
+def test_meetings_that_are_left_without_a_room_are_named(campus):
+    campus.book_course()
+    days = {"first": "2026-10-12", "last": "2026-10-23"}
+    campus.move(to=None, closes=("Ceiba", "Nogal", "Booth"), allow_unplaced=True, **days)
+    assert "Where: no room, October 12 to 19" in lines_of(campus.mail()[FACULTY])
+
+
+def test_faculty_hears_of_an_enrollment_a_cancelled_meeting_and_a_release(campus):
+    campus.book_course()
+    campus.correct(amendments=(Amendment(1, "Calculus", 30),))
+    campus.correct(amendments=(Amendment(1, "Calculus", cancels=True),), first="2026-10-12", last="2026-10-12")
+    body = campus.mail()[FACULTY].body
+    assert "30" in body
+    assert "No longer meets October 12, 8:00–10:00, in Ceiba" in body
+    campus.run(Release("Calculus", 1, OPERATOR, "not offered", attribution=OLGA))
+    draft = campus.mail()[FACULTY]
+    assert draft.subject == "Room booking cancelled: Calculus"
+    assert lines_of(draft)[2:] == ["Where: Ceiba", "Cancelled by Olga Núñez.", "Reason: not offered"]
+
+
+@pytest.mark.parametrize(("time", "recipients"), [("2026-12-01 10:00", [FACULTY]), ("2026-12-19 10:00", [])])
+def test_closing_a_term_is_news_only_before_the_last_meeting(campus, time, recipients):
+    campus.book_course()
+    campus.set_log_time(time)
+    campus.run(CloseTerm(TERM, OPERATOR))
+    assert list(campus.mail()) == recipients
+
+
+def test_later_events_do_not_change_the_messages_of_a_range(campus):
+    campus.ask()
+    campus.book_course()
+    campus.move()
+    mail = campus.mail()
+    assert mail[FACULTY].subject == "Updates on 2 room bookings"
+    campus.answer(False, reason="exams")
+    campus.move(room="Nogal", to="Booth")
+    campus.run(CloseTerm(TERM, OPERATOR))
+    assert draft_messages(RequestHistory.of(campus.batches), CONFIG, 1, campus.sent_seq) == mail
+
+
+@pytest.mark.parametrize(
+    ("name", "address"),
+    [
+        ("Ana.O'Neil", "ana.o'neil@example.edu"),
+        ("ana@example.org", "ana@example.org"),
+        ("ana@example.edu, eva@example.org", None),
+        ("eva@example.org,ana", None),
+        ("Ana <eva@example.org>", None),
+        ("Ana Ruiz", None),
+        ("josé", None),
+    ],
+)
+def test_name_gives_one_address_or_none(campus, name, address):
+    campus.ask(name=name)
+    campus.answer()
+    assert [draft.address for draft in campus.mail().values()] == [address]
+
+
+@pytest.mark.parametrize(
+    "title",
+    [
+        "Tesis\r\nBcc: eva@example.org",
+        "Tesis\u2028Bcc: eva@example.org\n\nbody",
+        "=?utf-8?q?Tesis=0ABcc:_eva@example.org?=",
+        "Cálculo, álgebra y diseño " * 7,
+    ],
+)
+def test_title_adds_no_header(title):
+    data = build_message(CONFIG, Draft("ana@example.edu", title, f"{title}\n"), (1,)).as_bytes()
+    assert data.isascii()
+    message, plain = message_from_bytes(data, policy=policy.default), Draft("ana@example.edu", "a", "b")
+    assert message.keys() == build_message(CONFIG, plain, (1,)).keys()
+    assert message["Subject"].replace("= ?", "=?").split() == title.split()
+    assert message.get_content().split() == title.split()
