@@ -89,7 +89,6 @@ def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
         f"shortfall.{remedy.kind}",
         count=len(remedy.rooms),
         rooms=abbreviate_room_ids(remedy.rooms),
-        seats=remedy.seats,
         hours=hours_with_full_day_names(remedy.hours, translate),
         feature=remedy.feature,
         other=remedy.other,

@@ -330,3 +330,10 @@ def _rounds_to_weeks(requirements: Requirements, term_calendar: TermCalendar | N
     first, last = stated_range(requirements.first, requirements.last, calendar)
     spanned = week_mask(range(calendar.week_of(first or calendar.first), calendar.week_of(last or calendar.last) + 1))
     return not (requirements.weeks or reduce(or_, calendar.class_days)) & ~spanned
+
+
+def is_single_date(requirements: Requirements) -> bool:
+    """Return whether a request is for particular dates and not for a weekly series."""
+    if is_weekly(requirements.times):
+        return False
+    return bool(requirements.dates) or requirements.weeks.bit_count() == 1

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, cached_property, partial
 
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import week_numbering_calendar
+from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.planning.ejection_chains import assign_by_ejection_chains
@@ -221,9 +221,9 @@ def _explain_unassigned(
     for section, room in zip(problem.sections, assignment.rooms, strict=True):
         if room != NO_ROOM:
             rooms.take(section, problem.positions[room])
-    teaching_hours = TeachingHours(
-        section.fit.hours for section in (*problem.sections, *(allocation.section for allocation in allocations))
-    )
+    bookings = [section.fit for section in (*problem.sections, *(allocation.section for allocation in allocations))]
+    class_hours = TeachingHours.usual(bookings, for_series=True)
+    event_hours = TeachingHours.usual(bookings, for_series=False)
     competing_sections = {index for slot in slots for index in slot.sections}
 
     def free_room(section: Section, requirements: Requirements) -> str | None:
@@ -236,6 +236,7 @@ def _explain_unassigned(
     @cache
     def other_times(section: Section) -> Sequence[OtherTime]:
         calendar = week_numbering_calendar(section.fit, term.calendar)
+        teaching_hours = event_hours if is_single_date(section.fit) else class_hours
         return teaching_hours.other_times(section.fit, partial(free_room, section), calendar)
 
     unassigned = {}

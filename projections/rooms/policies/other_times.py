@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_overlap, meetings
-from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, parse_date
 
@@ -18,6 +19,8 @@ _WORKING_DAYS: Final = range(5)
 _WORKING_HOURS: Final = 8 * _HOUR, 18 * _HOUR
 _DAY_DISTANCE: Final = 2 * _HOUR
 """Moving a meeting by one day counts as much as moving it by two hours."""
+_USUAL_MEETINGS_MIN: Final = 3
+"""Fewer meetings than this at an hour are exceptions, such as a club's rehearsal."""
 
 
 class OtherTime(NamedTuple):
@@ -28,16 +31,28 @@ class OtherTime(NamedTuple):
 
 
 class TeachingHours:
-    """When classes are held: Monday to Friday from 8:00 to 18:00, widened to include all the given meeting times."""
+    """When classes are held: Monday to Friday from 8:00 to 18:00, widened by the given meeting times.
 
-    def __init__(self, in_use: Iterable[Hours]) -> None:
+    A day is widened as far as at least `meetings_min` of its meetings reach.
+    """
+
+    def __init__(self, in_use: Iterable[Hours], meetings_min: int = 1) -> None:
+        starts, ends = defaultdict[int, list[int]](list), defaultdict[int, list[int]](list)
+        for hours in in_use:
+            for day, start, end in _meetings_by_day(hours):
+                starts[day].append(start)
+                ends[day].append(end)
+        self._usual_starts = {start for day_starts in starts.values() for start in day_starts}
         self._hours_by_day = dict.fromkeys(_WORKING_DAYS, _WORKING_HOURS)
-        self._usual_starts: set[int] = set()
-        for start, end in {meeting for hours in in_use for meeting in meetings(hours)}:
-            day, start_slot = divmod(start, SLOTS_A_DAY)
-            window_start, window_end = self._hours_by_day.get(day, (SLOTS_A_DAY, 0))
-            self._hours_by_day[day] = min(window_start, start_slot), max(window_end, start_slot + end - start)
-            self._usual_starts.add(start_slot)
+        for day in starts:
+            if len(starts[day]) >= meetings_min:
+                _widen(self._hours_by_day, day, sorted(starts[day])[meetings_min - 1], sorted(ends[day])[-meetings_min])
+
+    @classmethod
+    def usual(cls, bookings: Iterable[Requirements], *, for_series: bool) -> TeachingHours:
+        """Return the hours at which several bookings meet. Single events do not count for a weekly series."""
+        in_use = (booking.hours for booking in bookings if not (for_series and is_single_date(booking)))
+        return cls(in_use, _USUAL_MEETINGS_MIN)
 
     def other_times(
         self,
@@ -68,11 +83,15 @@ class TeachingHours:
     def _candidate_shifted_hours(self, hours: Hours) -> Iterator[Hours]:
         """Yield the meetings with all of them shifted alike: to start times in use first, then by half hours."""
         original_start = hours[0] % SLOTS_A_DAY
-        starts = self._usual_starts.union(range(original_start % (_HOUR // 2), SLOTS_A_DAY, _HOUR // 2))
+        hours_by_day, usual_starts = dict(self._hours_by_day), set(self._usual_starts)
+        for day, start, end in _meetings_by_day(hours):  # a section's own hours are never unusual for it
+            _widen(hours_by_day, day, start, end)
+            usual_starts.add(start)
+        starts = usual_starts.union(range(original_start % (_HOUR // 2), SLOTS_A_DAY, _HOUR // 2))
         first_day, last_day = hours[0] // SLOTS_A_DAY, hours[-2] // SLOTS_A_DAY
         shifts = sorted(
             (
-                start not in self._usual_starts,
+                start not in usual_starts,
                 abs(start - original_start) + abs(days) * _DAY_DISTANCE,
                 days,
                 start - original_start,
@@ -82,13 +101,28 @@ class TeachingHours:
             if days or start != original_start
         )
         for *_, days, slot_shift in shifts:
-            if all(self._is_within_hours(start, end, days, slot_shift) for start, end in meetings(hours)):
+            if all(
+                _is_within(hours_by_day, day + days, start + slot_shift, end + slot_shift)
+                for day, start, end in _meetings_by_day(hours)
+            ):
                 yield tuple(time + days * SLOTS_A_DAY + slot_shift for time in hours)
 
-    def _is_within_hours(self, start: int, end: int, days: int, slot_shift: int) -> bool:
+
+def _meetings_by_day(hours: Hours) -> Iterator[tuple[int, int, int]]:
+    """Yield each meeting's weekday, and its start and end in slots since midnight."""
+    for start, end in meetings(hours):
         day, start_slot = divmod(start, SLOTS_A_DAY)
-        window_start, window_end = self._hours_by_day.get(day + days, (0, 0))
-        return window_start <= start_slot + slot_shift and start_slot + slot_shift + end - start <= window_end
+        yield day, start_slot, start_slot + end - start
+
+
+def _widen(hours_by_day: dict[int, tuple[int, int]], day: int, start: int, end: int) -> None:
+    first, last = hours_by_day.get(day, (start, end))
+    hours_by_day[day] = min(first, start), max(last, end)
+
+
+def _is_within(hours_by_day: dict[int, tuple[int, int]], day: int, start: int, end: int) -> bool:
+    first, last = hours_by_day.get(day, (0, 0))
+    return first <= start and end <= last
 
 
 def _shift_requirements(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:

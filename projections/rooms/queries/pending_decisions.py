@@ -152,15 +152,43 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     A request replaces an earlier one of the same section, also at other hours, if it was confirmed or denied in turn.
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
+    remaining, _ = _trace_denials(history, term)
+    return [denial.row for denial in remaining if not denial.dismissed_seq]
+
+
+def replacement_of(history: RequestHistory, denial: Booking) -> Booking | None:
+    """Return the request that has taken the place of a denied one, if any (see `open_denials`)."""
+    _, replacements = _trace_denials(history, denial.term.name)
+    latest = denial
+    while latest.number in replacements and replacements[latest.number].number > latest.number:
+        latest = replacements[latest.number]
+    return None if latest is denial else latest
+
+
+def denial_replaced_by(history: RequestHistory, booking: Booking) -> Booking | None:
+    """Return the latest denied request of a booking's program whose place the booking took, if any."""
+    term = booking.term.name
+    earlier = list(history.search(lambda other: other.program == booking.program, term, [DENIED], booking.number))
+    if not earlier:
+        return None
+    _, replacements = _trace_denials(history, term)
+    for denial in earlier:
+        if denial.number in replacements and replacements[denial.number].number == booking.number:
+            return denial
+    return None
+
+
+def _trace_denials(history: RequestHistory, term: str) -> tuple[list[Booking], dict[int, Booking]]:
+    """Return the denials that no later request has replaced and, by the number of each other one, its replacement."""
     denials = defaultdict[tuple[int, str, int, bool], list[Booking]](list)
-    replaced_seqs = set[int]()
+    replacements: dict[int, Booking] = {}
     for booking in _requests_that_may_replace_denials(history, term):
         if booking.is_undone:
             continue
         original = booking.at(0)
         requirements = original.requirements
         if origin := original.origin:
-            replaced_seqs.update(origin.replaces)
+            replacements |= dict.fromkeys(origin.replaces, booking)
         # A later request for a list of dates leaves out those that are over, so only the last week counts.
         weeks = requirements.weeks
         if weeks and requirements.dates and not requirements.origin:
@@ -169,11 +197,12 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
         keys = [(booking.faculty_id, fold_for_search(name), weeks, has_classrooms) for name in booking.registered_names]
         for key in denials.keys() & keys:
             replaced_denials = _replaced_denials(denials[key], original)
+            replacements |= {denial.number: booking for denial in replaced_denials}
             denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
         if booking.state == DENIED:
             denials[keys[0]].append(booking)
     remaining = chain.from_iterable(denials.values())
-    return [denial.row for denial in remaining if not denial.dismissed_seq and denial.number not in replaced_seqs]
+    return [denial for denial in remaining if denial.number not in replacements], replacements
 
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:

@@ -7,15 +7,17 @@ from datetime import date
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.catalog import LAB, positions_in
+from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.meeting_times import Hours, without_weeks
-from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import CONFIRMED, HELD, OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.other_times import TeachingHours
+from projections.rooms.policies.planned import planned_room
 from projections.rooms.queries.explanations import (
     NOT_ENOUGH,
     BlockingRequest,
@@ -44,7 +46,7 @@ class RemedyKind(StrEnum):
     ASK_AGAIN = "ask_again"
     MOVE_OTHER = "move_other"
     OTHER_TIME = "other_time"
-    FEWER_SEATS = "fewer_seats"
+    FEWER_SEATS = "fewer_seats"  # never suggested, because the enrollment is a fact
     WITHOUT_FEATURE = "without_feature"
     FEWER_ROOMS = "fewer_rooms"
 
@@ -52,8 +54,8 @@ class RemedyKind(StrEnum):
 class Remedy(NamedTuple):
     """One change after which a denied request would get `rooms`, if it were sent again now.
 
-    Depending on `kind`, the change is other `hours`, at most `seats` seats, doing without `feature`, or moving the
-    request named `other` to the room `to`.
+    Depending on `kind`, the change is other `hours`, doing without `feature`, or moving the request named `other` to
+    the room `to`.
     """
 
     kind: RemedyKind
@@ -146,6 +148,11 @@ def other_times_for(history: RequestHistory, number: int, today: date) -> list[R
     return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
 
 
+def smaller_rooms_for(history: RequestHistory, number: int, today: date) -> list[Room]:
+    """Return the free rooms that lack nothing but seats for a denied request for one room, largest first."""
+    return _Remedies(history, number, today).find_smaller_rooms()
+
+
 class _Occupancy(Occupancy):
     """A term's occupants after event `seq`, in the catalog that is in force at event `catalog_seq`."""
 
@@ -196,12 +203,6 @@ class _Remedies:
             yield from self._find_move_remedies()
         if requirements.hours and not requirements.dates:
             yield from self._other_times()
-        for seats in reversed(catalog_index(self._catalog).seats):
-            if 0 < seats < requirements.seats and (
-                rooms := self._choose_rooms(requirements._replace(seats=seats), self._free_room_mask)
-            ):
-                yield Remedy(RemedyKind.FEWER_SEATS, rooms, seats=seats)
-                break
         for need in requirements.needs:
             if rooms := self._choose_rooms(
                 requirements._replace(
@@ -213,11 +214,24 @@ class _Remedies:
         if rooms := self._choose_rooms(requirements, self._free_room_mask, partial=True):
             yield Remedy(RemedyKind.FEWER_ROOMS, rooms)
 
+    def find_smaller_rooms(self) -> list[Room]:
+        parameters, requirements = self._parameters, self._requirements
+        if self._booking.term.closed_seq is not None or self._got_rooms_later():
+            return []
+        any_size, rooms = requirements._replace(seats=0), []
+        for position in positions_in(available_rooms(self._catalog, self._free_room_mask, any_size)):
+            room = self._catalog.rooms[position]
+            if 0 < room.seats < requirements.seats and planned_room(
+                self._catalog, self._free_room_mask, parameters.classrooms, parameters.labs, any_size, room.id
+            ):
+                rooms.append(room)
+        return sorted(rooms, key=lambda room: -room.seats)
+
     def _other_times(self) -> Iterator[Remedy]:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
-        examples = (self._history.booking(group.example.row) for group in self._occupancy.groups)
-        hours_in_use = dict.fromkeys(example.requirements.hours for example in examples)
-        for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._first_free_room):
+        bookings = (booking.requirements for booking in self._history.bookings(self._parameters.term, [CONFIRMED]))
+        teaching_hours = TeachingHours.usual(bookings, for_series=not is_single_date(self._booking.requirements))
+        for hours, _ in teaching_hours.other_times(pattern, self._first_free_room):
             free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(without_weeks(hours)))
             yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 
@@ -241,6 +255,9 @@ class _Remedies:
         )
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
+        rules = self._history.rules(self._parameters.term)
+        if rules is not None and rules.hours and Times.of(requirements.hours) - Times.of(rules.hours):
+            return None  # outside the opening hours
         free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(requirements.hours))
         return next(iter(self._choose_rooms(requirements, free_mask)), None)
 

@@ -89,9 +89,7 @@ def test_the_term_is_full_today_and_has_a_closure_a_cancellation_and_a_denial(to
     history = RequestHistory.of(cluster.driver.batches)
     denial = history.decided[len(cluster.grants)]
     remedies = shortfall_of(history, denial, build_explanation(history, denial), today).remedies
-    students = cluster.term.section_to_be_denied().requirements.seats
     assert remedies[0].kind == RemedyKind.MOVE_OTHER
-    assert all(remedy.seats > 0.9 * students for remedy in remedies if remedy.kind == RemedyKind.FEWER_SEATS)
 
 
 def test_the_dashboard_link_names_the_cluster_dashboard():

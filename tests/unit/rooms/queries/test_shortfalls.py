@@ -61,16 +61,14 @@ def test_blocked_rooms_are_sorted_by_conflicts_and_omit_unrelated_requests():
 
 def test_applying_a_suggested_remedy_gets_the_suggested_room():
     remedies = shortfall(denied_section()).remedies
-    assert [remedy.kind for remedy in remedies] == ["move_other", *["other_time"] * 3, "fewer_seats", "without_feature"]
+    assert [remedy.kind for remedy in remedies] == ["move_other", *["other_time"] * 3, "without_feature"]
     for remedy in remedies:
         driver = denied_section()
         if remedy.other:
             change = Change(1, remedy.other, remedy.rooms[0], remedy.to)
             assert isinstance(driver.do(Correct("move", TERM, ANA, "why", changes=(change,))), TermChangeResult)
         needs = tuple(need for need in REQUIREMENTS.needs if need != remedy.feature)
-        requirements = REQUIREMENTS._replace(
-            hours=remedy.hours or REQUIREMENTS.hours, seats=remedy.seats or REQUIREMENTS.seats, needs=needs
-        )
+        requirements = REQUIREMENTS._replace(hours=remedy.hours or REQUIREMENTS.hours, needs=needs)
         assert list(ask(driver, "again", requirements).classrooms) == remedy.rooms
 
 
