@@ -208,6 +208,11 @@ class BulkSubmission:
         return 0 if receipt is None else receipt.seq
 
     @property
+    def is_continued(self) -> bool:
+        """Whether it has the id of an earlier attempt."""
+        return self.import_id in self.preview.continuable.values()
+
+    @property
     def is_complete(self) -> bool:
         return not (self.is_halted or self.unresolved_requests)
 

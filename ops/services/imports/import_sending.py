@@ -29,12 +29,14 @@ class ImportFrontEnd(Protocol):
 
 
 def overlaps_other_import(history: RequestHistory, submission: BulkSubmission, start_seq: int) -> bool:
-    """Return whether another import logged events between a submission's preview and its start."""
+    """Return whether another import or an undo logged events between a submission's preview and its start."""
     if history.seq < start_seq:
         return True
-    for seq in range(submission.preview.seq + 1, start_seq):
+    # The start of an import that continues logs nothing, so `start_seq` may precede the events that matter.
+    end_seq = history.seq + 1 if submission.is_continued else start_seq
+    for seq in range(submission.preview.seq + 1, end_seq):
         attribution = history.attribution(seq)
-        if attribution is not None and attribution.import_id:
+        if attribution is not None and (attribution.import_id or attribution.undone_import_id):
             return True
     return False
 
@@ -49,8 +51,8 @@ def send_import(
     # Once this import has started, earlier ones can add nothing. But what they added since its preview would make a
     # changed row look new, and book it twice.
     start_seq = submission.start()
-    has_missed_events = bool(submission.preview.rows) and start_seq > submission.preview.seq + 1
-    if has_missed_events and front_end.is_outdated(submission, start_seq):
+    may_have_missed_events = start_seq > submission.preview.seq + 1 or (start_seq and submission.is_continued)
+    if submission.preview.rows and may_have_missed_events and front_end.is_outdated(submission, start_seq):
         preview = front_end.replan(submission.preview.options, submission.preview)
         if preview is None:
             submission.is_halted = True
