@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from ops.text.effects import altered_past_in_words, meeting_days_in_words
 from ops.text.translations import Translations
-from projections.rooms.queries.import_changes import ImportChange
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.queries.import_changes import ImportChange, Obstacle
 
 
 def import_change_in_words(change: ImportChange, translate: Translations) -> str:
@@ -20,5 +21,8 @@ def import_change_in_words(change: ImportChange, translate: Translations) -> str
 
 def kept_meetings_in_words(changes: Sequence[ImportChange], translate: Translations) -> str:
     """Return the sentence about the ended meetings that the undo leaves alone, or "" if there are none."""
-    kept = [meeting for change in changes for meeting in change.kept]
+    kept: list[Occurrence] = []
+    for change in changes:
+        if change.obstacle in (None, Obstacle.MEETINGS_ENDED):  # other obstacles would stop a whole undo too
+            kept += change.kept
     return translate("preview.undo_keeps", days=meeting_days_in_words(kept, translate)) if kept else ""

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 from itertools import count
 
 import pytest
 
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 
 NUMBERS = count(1)
 HEADER = "Faculty,Course,Students,Hours\n"
@@ -132,6 +133,26 @@ def test_list_that_cannot_continue_starts_a_new_import(site, send, half_sent, di
     assert send(WRONG_LIST, "--again", *options) != half_sent
 
 
+@pytest.mark.parametrize("options", [(), ("--release-missing",)], ids=["continued", "new"])
+def test_list_is_planned_again_if_an_undo_came_after_its_preview(site, term, half_sent, tmp_path, options):
+    words = "import", tmp_path / "list.csv", "--term", term, "--again", *options, "--dir", site.cluster.directory
+    keyboard, terminal = os.openpty()
+    screen = tmp_path / "screen"
+    screen.touch()
+    redirect = "sh", "-c", f'exec "$@" < {os.ttyname(terminal)} > {screen} 2>&1', "sh"
+    with ThreadPoolExecutor() as pool:
+        importing = pool.submit(aulario, *words, started_with=redirect)
+        try:
+            wait_for(lambda: "[y/N]" in screen.read_text(), "the question after the preview")
+            site.run("undo-import", half_sent, "--yes")
+            os.write(keyboard, b"y\ny\n")
+            assert importing.result().returncode == 0
+        finally:
+            os.close(keyboard)
+            os.close(terminal)
+    assert "large" in meetings(site, term)["Art"], "the row was unchanged in the preview"
+
+
 def test_room_undo_takes_back_only_the_callers_own_change(site, term):
     move(site, term, "Mo 8-10", "ana")
     move(site, term, "Tu 8-10", "ben")
@@ -164,8 +185,10 @@ def test_late_room_undo_changes_the_past_only_on_request(site, browse, visit, te
     visit.check_look(page, "late-undo")
     page.click("Change past meetings too")
     assert "changes past meetings: October 12" in page.text("#placed")
-    assert undo(site, "ana").returncode == 0
+    assert f"undo this undo, then undo {seq} with --whole-term" in undo(site, "ana").stderr
     assert meetings(site, term)["Art"] == "05 small, 12 large, 19 small, 26 small, 02 small"
+    assert undo(site, "ana").returncode == undo(site, "ana", seq, "--whole-term").returncode == 0
+    assert "large" not in meetings(site, term)["Art"]
 
 
 def test_undo_is_refused_once_all_its_meetings_have_ended(site, browse, term):

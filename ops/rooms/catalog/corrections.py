@@ -307,7 +307,9 @@ def _draft_undo(
     echo(printable_text(f"undoing event {seq} of {author}: {dict(note.body)['reason']}"), err=True)
     if now is not None and (kept := meetings_ended_since(history, seq, now)):
         days = meeting_days_in_words(kept, ENGLISH)
-        echo(f"note: the meetings on {days} stay as they were; --whole-term would change them too", err=True)
+        # Without a preview, the note comes too late for adding the option.
+        remedy = "add --whole-term" if options.is_dry_run else f"undo this undo, then undo {seq} with --whole-term"
+        echo(f"note: the meetings on {days} stay as they were; to change them too, {remedy}", err=True)
     is_own = note.actor == base.actor and is_made_by(history, seq, caller)
     draft = CorrectionDraft.from_history(history, command, retry_command)
     return draft if is_own else draft._replace(question=f"Event {seq} is not your own change. Undo it?")

@@ -109,6 +109,8 @@ def inverse_of(
     base = CorrectPlacements(transaction_id, term.name, actor, reason)
     period = times_between(history.moment(seq), now, term.calendar_at(history.seq))
     steps = [step for step in history.steps_at(seq) if step.kind != DISMISSED]
+    if now is not None and any(map(_skips_ended_meetings, steps)):
+        raise MeetingsEnded(f"event {seq} left out the meetings that had ended when its booking was reinstated")
     whole_reversals = [_build_reversal(step, period) for step in steps]
     whole_scopes = _closure_reversal(term, seq, history.seq)
     _check_room_positions_unchanged(term, seq, whole_scopes)
@@ -131,6 +133,13 @@ def inverse_of(
     if command == base != whole_command:
         raise MeetingsEnded(f"all meetings that event {seq} changed have ended")
     return command
+
+
+def _skips_ended_meetings(step: Step) -> bool:
+    """Return whether a correction is the part of a reinstatement that cancels the meetings that were missed."""
+    previous = step.after.step_at(step.seq - 1)
+    is_reinstated = previous.kind == "Reinstated" and previous.before.ended_seq and previous.ts_us == step.ts_us
+    return bool(is_reinstated and step.effect().past)
 
 
 def _build_command(

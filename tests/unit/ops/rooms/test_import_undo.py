@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import date
+from datetime import date, datetime
+from functools import partial
 
 import pytest
 
@@ -10,6 +11,7 @@ from es.log.snapshot import restore_copy
 from es.replication.fold import Fold
 from ops.services.imports.import_undo import plan_undo
 from ops.services.imports.term_for_import import read_import_history
+from ops.text.import_undo import kept_meetings_in_words
 from ops.text.reasons import ROW_MISSING
 from ops.text.timeline import describe_lifecycle_steps
 from ops.text.translations import get_translations
@@ -28,13 +30,14 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
-from projections.rooms.queries.import_changes import import_changes
+from projections.rooms.queries.import_changes import Obstacle, import_changes
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
-from projections.rooms.queries.undo import UndoRefused
+from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, inverse_of, last_correction
 from tests.unit.rooms.attributed_campus import AttributedCampus
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
+from tests.unit.rooms.decisions.test_second_level import UpgradedCampus
 
 IMPORT = Attribution(import_id="wrong list")
 TUESDAY = parse_meeting_times(["TU 08:00-10:00"])
@@ -114,6 +117,27 @@ def test_late_undo_changes_the_past_until_the_upgrade_is_finished(campus):
     campus.do(ChangeDirectory("upgrade", FormatLevelRaised(NEWEST_LEVEL), OPERATOR))
     late = import_changes(campus.history(), IMPORT.import_id, now)
     assert (late.needs_upgrade, late.changes[0].past, late.changes[0].kept) == (False, (), whole.changes[0].past)
+
+
+def test_undo_of_a_late_reinstatement_restores_missed_meetings_only_on_request():
+    campus = UpgradedCampus()
+    released_seq = campus.release_by_import()
+    campus.now = datetime.fromisoformat("2027-03-30 12:00")
+    [change] = import_changes(campus.history(), "import", Moment.of(campus.now)).changes
+    campus.reinstate(released_seq, change.at)
+    history = campus.history()
+    undo_last = partial(inverse_of, history, last_correction(history), "undo", OPERATOR, "typo")
+    with pytest.raises(MeetingsEnded):
+        undo_last(Moment.of(campus.now))
+    assert undo_last().amendments
+
+
+@pytest.mark.parametrize(("obstacle", "is_offered"), [(Obstacle.MEETINGS_ENDED, True), (Obstacle.ROOM_TAKEN, False)])
+def test_whole_undo_is_offered_only_if_it_can_help(obstacle, is_offered):
+    campus = UpgradedCampus()
+    campus.release_by_import()
+    [change] = import_changes(campus.history(), "import", Moment(date(2027, 3, 30), 0)).changes
+    assert bool(kept_meetings_in_words([change._replace(obstacle=obstacle)], get_translations("en"))) == is_offered
 
 
 def test_history_keeps_the_time_in_which_a_reinstated_booking_was_released(campus):
