@@ -468,7 +468,7 @@ class _Correction:
             replacement_requirements(self._catalog, step),
             step.preferred if step.move.room is None else step.move.room,
         )
-        program = program_or_title(self._state, step.section.key, step.section.stored.program_id)
+        program = program_or_title(self._state, step.section.key)
         room = "" if old_room is None else self._catalog.ids[old_room]
         needs, instead_text = (
             f" with {requirements}" if str(requirements) else "",

@@ -6,7 +6,7 @@ from collections import defaultdict
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.events import recorded_requirements_of
 from projections.rooms.state.term import Term, TransactionKey
@@ -85,31 +85,28 @@ class FreeRooms:
 
 
 def section_name(state: WriteModel, taker: TransactionKey) -> str:
-    """Return the program and section of an allocation or proposal, such as `CHEM 3400 A`."""
-    if (hold := state.holds.find(*taker)) is not None:
-        program_id, group = hold.reserved.program_id, hold.reserved.group
-    else:
-        outcome = state.find_outcome(*taker)
-        assert outcome is not None
-        program_id, group = outcome.program_id, outcome.fit.group
-    return f"{program_or_title(state, taker, program_id)} {group}".rstrip()
+    """Return the displayed name of an allocation or proposal, such as `CHEM 3400 A`."""
+    return display_name(*_program_and_requirements(state, taker))
 
 
-def program_or_title(state: WriteModel, key: TransactionKey, program_id: int) -> str:
-    """Return the name of a transaction's program or, because requesters share one program, the title of theirs."""
-    title = ""
-    if state.owner_of(key):
-        if (hold := state.holds.find(*key)) is not None:
-            title = (recorded_requirements_of(hold.reserved) or ANY).name
-        elif (outcome := state.find_outcome(*key)) is not None:
-            title = outcome.fit.name
-    return title or state.programs[key[0], program_id]
+def program_or_title(state: WriteModel, key: TransactionKey) -> str:
+    """Return a transaction's own name if it has one, and otherwise that of its program."""
+    program, requirements = _program_and_requirements(state, key)
+    return requirements.name or program
+
+
+def _program_and_requirements(state: WriteModel, key: TransactionKey) -> tuple[str, Requirements]:
+    if (hold := state.holds.find(*key)) is not None:
+        return state.programs[key[0], hold.reserved.program_id], recorded_requirements_of(hold.reserved) or ANY
+    outcome = state.find_outcome(*key)
+    assert outcome is not None
+    return state.programs[key[0], outcome.program_id], outcome.fit
 
 
 def describe_occupant(state: WriteModel, allocation: CurrentAllocation) -> tuple[str, dict[str, str | int]]:
     """Return the text and values with which a refusal names the occupant of a room."""
     key = allocation.faculty_id, allocation.request_id
-    name, hold = program_or_title(state, key, allocation.program_id), state.holds.find(*key)
+    name, hold = program_or_title(state, key), state.holds.find(*key)
     if hold is not None and hold.is_request:
         return f"it is held for pending request {hold.seq}, {name}", {"program": name, "request": hold.seq}
     return f"{allocation.occupancy_phrase} {name}", {"program": name}

@@ -9,7 +9,7 @@ import pytest
 
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.commands import CloseTerm, Reinstate, Release, TermChangeResult
+from projections.rooms.commands import Amendment, CloseTerm, Reinstate, Release, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
@@ -286,3 +286,9 @@ def test_audit_reports_a_reinstatement_that_skips_a_meeting_that_took_place(camp
     campus.release_by_import()
     event = operator_event(events.Reinstated(1, "undone", weeks("3-4")))
     assert campus.rules_broken_by(events.with_moment(event, NOW)) == ["past"]
+
+
+def test_refusal_names_a_renamed_occupant_by_its_new_name():
+    campus = UpgradedCampus()
+    campus.correct(amendments=(Amendment(1, "algebra", name="Logic"),))
+    assert campus.correct(closes=("A1",)).reason == "room A1 is not free: it belongs to Logic"
