@@ -182,3 +182,17 @@ def test_open_day_grid_becomes_the_map_after_the_first_request_for_the_whole_wee
     expect(page.locator(".day-grid")).to_be_visible()
     site.run("request", "Danza", 1, 0, "--faculty", 1, "--term", "2040-1", "--need", "B10-C30")
     expect(page.locator("#plan .room.taken")).to_have_count(1)
+
+
+def test_table_breaks_no_ordinary_word_to_make_room_for_a_long_text(visit: Visitor) -> None:
+    page = visit("/aulas/tabla")
+    page.set_viewport_size({"width": 1280, "height": 800})
+    count_lines = """cells => {
+        cells[2].textContent = "classroom";
+        cells[4].textContent = "a long text ".repeat(40);
+        cells[5].textContent = "x".repeat(200);
+        const text = document.createRange();
+        text.selectNodeContents(cells[2]);
+        return [text.getClientRects().length, document.documentElement.scrollWidth];
+    }"""
+    assert page.locator("#rooms tbody tr:first-child td").evaluate_all(count_lines) == [1, 1280]
