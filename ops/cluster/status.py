@@ -98,7 +98,8 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     connected = connected_processes(cluster_status)
     for process in processes:
         if not process["alive"] and "data" in process:
-            process["pid"] = _lock_holder_pid(process)
+            # Other commands take the lock too, such as log verification.
+            process["pid"] = _pid_if_running(lock_holder_pid(Path(process["data"])), process_label(process))
     diagnosis = diagnose(cluster_status)
     if output == JSON:
         state_digests = compare_state_digests(cluster_status["servers"])
@@ -119,12 +120,16 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
 
 
 def _fetch_status_with_web(config: ClusterConfig, directory: Path | None) -> dict[str, Any]:
-    was_started = (
-        directory is not None and "web" in read_process_ids(directory) and load_running_config(directory) is not None
-    )
+    web_pid = None
+    if directory is not None and load_running_config(directory) is not None:
+        web_pid = read_process_ids(directory).get("web")
     with ThreadPoolExecutor(1) as pool:  # so that a lost machine costs only one timeout
-        web_interfaces = pool.submit(fetch_web_statuses, config, was_started=was_started)
-        return {**fetch_cluster_status(config), "web_interfaces": web_interfaces.result()}
+        web_interfaces = pool.submit(fetch_web_statuses, config, was_started=web_pid is not None)
+        cluster_status = {**fetch_cluster_status(config), "web_interfaces": web_interfaces.result()}
+    for interface in cluster_status["web_interfaces"]:
+        if not interface["alive"] and config.server(interface["name"]).data.exists():
+            interface["pid"] = _pid_if_running(web_pid, "web")  # it holds no lock that would identify it
+    return cluster_status
 
 
 def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
@@ -151,15 +156,10 @@ def _print_causes(diagnosis: Diagnosis, *, verbose: bool) -> None:
             echo(f"symptom: {symptom}", err=True)
 
 
-def _lock_holder_pid(process: dict[str, Any]) -> int | None:
-    """Return the id of the local process that has locked the data directory, if this user can see it.
-
-    Other commands that take the lock, such as log verification, are ignored.
-    """
-    pid = lock_holder_pid(Path(process["data"]))
+def _pid_if_running(pid: int | None, name: str) -> int | None:
+    """Return `pid` if its command line shows the process `name`, such as `server-a`, and this user can see it."""
     with suppress(OSError):
         arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
-        name = process_label(process)
         return pid if name in arguments or {*name.split("-", 1)} <= {*arguments} else None
     return None
 

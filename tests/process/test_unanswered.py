@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 import shutil
+import signal
 import socket as tcp
 from pathlib import Path
 
 import pytest
 
+from ops.config.directory import read_process_ids
 from tests.process.running_cluster import RunningCluster, aulario, cluster, wait_for
 
 SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ANSWER_MS": "3000"}
@@ -31,6 +33,14 @@ def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path
         assert status.stdout.splitlines()[-1] == "down: cannot commit, because no server answers as primary"
         cause, step = status.stderr.splitlines()
         assert re.fullmatch(r"no answer from server-\w, witness", cause) and "`aulario witness --dir" in step
+
+
+def test_status_does_not_advise_starting_a_web_interface_that_is_running_but_silent(tmp_path: Path) -> None:
+    with cluster(tmp_path / "c", "--faculties", 1, settings=SETTINGS, pages=True) as running:
+        running.kill(read_process_ids(running.directory)["web"], signal.SIGSTOP)
+        cause, step = aulario("status", "--dir", running.directory).stderr.splitlines()
+        assert cause == "running, but not responding: web-a"
+        assert "still starting" in step
 
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
