@@ -21,7 +21,7 @@ from ops.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
-from ops.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
+from ops.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run, requests_rejected_by
 from ops.services.corrections import find_concurrent_changes
 from ops.services.effect_records import effects_to_json
 from ops.services.server_requests import command_to_request
@@ -46,6 +46,7 @@ from projections.rooms.commands import (
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.correction_preview import RejectedRequest
 
 ENGLISH: Final = get_translations("en")
 
@@ -113,7 +114,12 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
     def reply_details(receipt: Receipt | None) -> ReplyDetails:
         if draft.problem and receipt is None:
             raise CommandExit(printable_text(draft.problem), REFUSED)
-        return _build_reply_details(draft, read_applied_effects(sender.cluster, draft.command, receipt), sender.output)
+        effects, rejected_requests = read_applied_effects(sender.cluster, draft.command, receipt), None
+        is_closure = isinstance(draft.command, CorrectPlacements) and bool(draft.command.closes)
+        if is_closure and effects is not None and receipt is not None:
+            read_requests = partial(requests_rejected_by, seq=receipt.seq)
+            rejected_requests = read_once_committed(sender.cluster, receipt.seq, read_requests)
+        return _build_reply_details(draft, effects, rejected_requests or (), sender.output)
 
     options = ReplyOptions(draft.again, sender.cluster.cluster_flag, sender.output)
     config = sender.cluster.load_configuration()
@@ -166,13 +172,25 @@ def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoRe
         lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
         raise CommandExit("\n".join(map(printable_text, lines)), REFUSED)
     fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
-    print_dry_run(fields, _build_reply_details(draft, result.effects, sender.output), sender.output)
+    print_dry_run(
+        fields, _build_reply_details(draft, result.effects, result.rejected_requests, sender.output), sender.output
+    )
 
 
-def _build_reply_details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+def _build_reply_details(
+    draft: CorrectionDraft,
+    effects: Sequence[BookingEffect] | None,
+    rejected_requests: Sequence[RejectedRequest],
+    output: str,
+) -> ReplyDetails:
     details = build_effect_details(effects, output)
     closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
-    return details._replace(lines=[*(printable_text(f"rooms        {text}") for text in closures), *details.lines])
+    lines = [*(printable_text(f"rooms        {text}") for text in closures), *details.lines]
+    if not rejected_requests:
+        return details._replace(lines=lines)
+    for number, name, owner in rejected_requests:
+        lines.append(printable_text(f"rejects      request {number} of {owner}: {name}"))
+    return ReplyDetails({**details.fields, "rejected_requests": [each._asdict() for each in rejected_requests]}, lines)
 
 
 def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:

@@ -25,6 +25,7 @@ from projections.rooms.domain.effects import BookingEffect, effect_between, sort
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_rules import ROOM_CLOSED
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
@@ -91,6 +92,15 @@ def applied_effects(
         if (current := current_booking(history, *key)) is not None:
             effects[key] = effect_between(current[1], current[1], today)
     return sort_effects(list(effects.values()))
+
+
+def requests_rejected_by(history: RequestHistory, seq: int) -> list[RejectedRequest]:
+    """Return the pending requests that the closure `seq` rejected. Their events directly precede it."""
+    requests = []
+    while (booking := history.booking_of_event(seq := seq - 1)) is not None and booking.ended_seq == seq:
+        if booking.rejection is not None and booking.rejection.cause == ROOM_CLOSED:
+            requests.append(RejectedRequest(booking.number, booking.name, booking.owner))
+    return requests[::-1]
 
 
 def _sections_always_reported(command: BookingCommand) -> set[SectionKey]:

@@ -1,4 +1,4 @@
-"""Read the settings that the log records: the format level, the current term and the added faculties."""
+"""Read the settings that the log records: the format level, the current term, added faculties, terms with rules."""
 
 from __future__ import annotations
 
@@ -19,8 +19,9 @@ if TYPE_CHECKING:
 
 def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
     directory = history.directory
+    terms_with_rules = tuple(term for term in history.terms if history.rules(term) is not None)
     return LoggedSettings(
-        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level
+        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level, terms_with_rules
     )
 
 
@@ -35,7 +36,8 @@ def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
         faculties = {int(faculty_id): name for faculty_id, name in status.get("added_faculties", {}).items()}
         is_active = status.get("activated", False)
         level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation
-        settings = LoggedSettings(is_active, status.get("current_term"), faculties, level)
+        terms_with_rules = tuple(status.get("terms_with_rules", ()))
+        settings = LoggedSettings(is_active, status.get("current_term"), faculties, level, terms_with_rules)
         if status.get("active"):
             break
     return settings

@@ -138,8 +138,9 @@ def build_hold_request(config: ClusterConfig, faculty_id: int, program_id: int, 
 def request_rooms_as_operator(
     config: ClusterConfig, faculty_id: int, request: ProgramRequest, sockets: Context
 ) -> tuple[Res, int]:
-    """Request rooms for a faculty that has no process. Return and raise like `ask_primary`."""
+    """Request rooms for a faculty, without its process. Return and raise like `ask_primary`."""
     reserve = build_hold_request(config, faculty_id, 0, request)._replace(hold_ms=None, accept=True, by_name=True)
+    reserve = reserve._replace(planned=request.planned, planned_only=request.planned_only)
     response, elapsed_us = ask_primary(config, reserve, OPERATOR, sockets)
     assert not isinstance(response, Proposal), "the proposal was accepted in advance"
     return response, elapsed_us

@@ -31,7 +31,9 @@ def moves_needed_in_other_terms(history: RequestHistory, command: CorrectPlaceme
     closed_rooms = catalog.mask(position for position, room in enumerate(catalog.ids) if room in command.closes)
     days_by_use = defaultdict[tuple[str, str], list[date]](list)
     for use in uses_in_other_terms(history, term, history.seq):
-        if use.holder is not None and use.times.overlaps(scope):
+        # The closure itself rejects a pending request.
+        is_booked = use.holder is not None and not history.booking(use.holder.row).is_pending_request
+        if is_booked and use.times.overlaps(scope):
             days = [meeting.day for meeting in calendar.occurrences(use.times & scope)]
             for position in positions_in(use.rooms & closed_rooms):
                 days_by_use[use.term, catalog.ids[position]] += days

@@ -21,9 +21,9 @@ from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes, limited_closures
 from projections.rooms.queries.timetable import (
     Meeting,
-    is_listed_under,
     listed_names,
     meeting_dates,
+    program_names,
     requirements_of,
 )
 
@@ -141,6 +141,5 @@ def unplaced_meeting_notes(
     return [
         f"{section.name}: {append_date_limits(translate('placements.no_room'), section.unplaced, translate)}"
         for section in sections
-        if section.unplaced is not None
-        and (section.program == program or is_listed_under(program, section.fit.further_names))
+        if section.unplaced is not None and program in program_names(section.program, section.fit)
     ]

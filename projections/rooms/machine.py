@@ -100,10 +100,13 @@ class RoomsMachine:
             return self._decide(command, now_us)
         return self.decide_at(command, now_us, None)
 
+    def moment_at(self, now_us: int) -> Moment:
+        return Moment.of(self._local_time(now_us))
+
     def decide_at(self, command: Any, now_us: int, moment: Moment | None) -> Decision:
         """Like `decide`, but at a given local time instead of that of `now_us`. Previews have no log time."""
         state, attribution = self.inventory, getattr(command, "attribution", None)
-        moment = moment or Moment.of(self._local_time(now_us))
+        moment = moment or self.moment_at(now_us)
         term = find_term_with_rules(state, command) if state.terms_with_rules else None
         decide: Callable[[Any, int], Decision] = self._decide
         stamp_fields = {}

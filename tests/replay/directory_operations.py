@@ -4,12 +4,21 @@ from __future__ import annotations
 
 from itertools import count
 
-from projections.rooms.commands import OpenTerm, Reinstate, Release, Reserve, SetTermDates
+from projections.rooms.commands import (
+    Answer,
+    CorrectPlacements,
+    OpenTerm,
+    Reinstate,
+    Release,
+    Reserve,
+    SetTermDates,
+    SetTermRules,
+)
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, TOKEN
-from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
@@ -20,6 +29,7 @@ from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 FACULTY = 50
 OPERATOR = "operator:ana"
 ROLE = f"faculty:{FACULTY}"
+COORDINATOR = Attribution("carla", PROXY, role=ROLE)
 
 
 class DirectoryOperations:
@@ -27,6 +37,7 @@ class DirectoryOperations:
 
     def __init__(self, campus):
         self._campus, self._grants, self._import_ids = campus, [], []
+        self._ruled_term = None
         self._commands = (command for number in count() for command in self._round(number))
 
     def step(self):
@@ -37,8 +48,9 @@ class DirectoryOperations:
         if isinstance(command, events.DirectoryChange):
             command = ChangeDirectory("directory", command, "web:a")
         [(answer, _)] = campus.cluster.execute([command])
-        is_denied = isinstance(command, Reserve) and not command.over_capacity
-        assert getattr(answer, "code", None) in (("NOT_ENOUGH_ROOMS",) if is_denied else (None, "RELEASED")), answer
+        is_denied = isinstance(command, Reserve) and command.planned is None
+        expected_codes = ("NOT_ENOUGH_ROOMS",) if is_denied else (None, "RELEASED", "REJECTED")
+        assert getattr(answer, "code", None) in expected_codes, answer
         campus.wait(0)
 
     def _round(self, number):
@@ -64,6 +76,19 @@ class DirectoryOperations:
         yield position
         yield position._replace(deferred=(), is_finished=True)
         yield from self._undo_round(f"crowded {number}")
+        yield from self._requests_round(f"ruled {number}")
+
+    def _requests_round(self, name):
+        """Ask for a room three times. One request is approved, one rejected, and a closure ends the last."""
+        yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
+        yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-03-03", "2031-04-25")
+        yield SetTermRules(f"rules {name}", name, OPERATOR, "everyone", lock_past=True, pending_max=3)
+        self._ruled_term = name
+        for day in (3, 4, 5):
+            yield _room_request(f"{name} {day}", name, day)
+        yield Answer(f"{name} 3", FACULTY, True, COORDINATOR)
+        yield Answer(f"{name} 4", FACULTY, False, COORDINATOR, "exam week")
+        yield CorrectPlacements(f"close {name}", name, OPERATOR, "flood", (name,), first="2031-03-05")
 
     def _undo_round(self, name):
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
@@ -83,11 +108,21 @@ class DirectoryOperations:
         """Return requests that depend on the grants, imports and program ids, which every copy must decide alike."""
         attributions = [holder_of(each, ROLE) for each in self._grants[-6:]]
         attributions += [Attribution(import_id=import_id) for import_id in self._import_ids[-2:]]
-        return [
+        # Its answer depends on the rules, and on the owner's pending requests.
+        room_requests = [Probe(_room_request("probe", self._ruled_term, 6), {})] if self._ruled_term else []
+        return room_requests + [
             Probe(_request("probe", program, by_name=True, default_term=True, attribution=attribution), {})
             for attribution in attributions
             for program in ("course 0", "new course")
         ]
+
+
+def _room_request(transaction_id, term, day):
+    requirements = Requirements(dates=((f"2031-03-0{day}", 600, 660),))
+    lecturer = Attribution("Eva", PROXY, role="requester")
+    return _request(
+        transaction_id, "talk", term=term, classrooms=1, fit=requirements, planned=term, attribution=lecturer
+    )
 
 
 def _request(transaction_id, program, **fields):

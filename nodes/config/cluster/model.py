@@ -225,6 +225,7 @@ class LoggedSettings(NamedTuple):
     term: str | None = None
     faculties: Mapping[int, str] = {}
     format_level: int = 0
+    terms_with_rules: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

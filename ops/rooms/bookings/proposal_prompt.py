@@ -11,6 +11,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.sockets import Context
 from ops.log.most_recent_log import query_longest_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
+from ops.rooms.bookings.request_sending import needs_operator_key
 from ops.services.server_requests import ask_primary, build_hold_request
 from ops.services.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -44,12 +45,13 @@ def review_proposal(
 ) -> tuple[Res, int]:
     """Hold rooms for a few minutes and ask the user whether to accept them.
 
-    Use the faculty's key or, if that is on another machine, the operator's.
+    Use the faculty's key or, if that is on another machine or the term has rules, the operator's.
     Return the result and the time spent waiting for the servers, in µs.
     """
     reserve, principal = build_hold_request(config, faculty_id, program_id, request), principals.faculty(faculty_id)
     attribution = None
-    if not has_secret(config.keys, principal) and has_secret(config.keys, OPERATOR):
+    lacks_faculty_key = not has_secret(config.keys, principal) and has_secret(config.keys, OPERATOR)
+    if lacks_faculty_key or needs_operator_key(config, request):
         # The servers accept an operator's request only by the program's name, and its answer only with an attribution.
         reserve, principal, attribution = reserve._replace(by_name=True), OPERATOR, Attribution()
     proposal, elapsed_us = ask_primary(config, reserve, principal, sockets)

@@ -95,8 +95,8 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
     identical request, you are asked to confirm. Without a terminal, a note is printed instead.
 
-    If the faculty's process cannot be reached and this machine has an operator's key, the request goes straight to the
-    primary.
+    If this machine has an operator's key, the request goes straight to the primary when the faculty's process cannot be
+    reached, and always in a term with rules, from which operators are exempt.
 
     To book the rows of a file, use `aulario import`. To amend a booking, use `aulario change`.
 

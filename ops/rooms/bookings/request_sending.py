@@ -35,6 +35,11 @@ def choose_request_sender(
     return partial(_ask_faculty_or_primary, config, faculty_id, endpoint, security)
 
 
+def needs_operator_key(config: ClusterConfig, request: ProgramRequest) -> bool:
+    """Return whether an operator must bypass the faculty, because a term's rules bind all that passes through it."""
+    return (request.term or config.current_term) in config.logged.terms_with_rules and can_bypass_faculties(config)
+
+
 def _ask_faculty_or_primary(
     config: ClusterConfig,
     faculty_id: int,
@@ -43,6 +48,8 @@ def _ask_faculty_or_primary(
     request: ProgramRequest,
     sockets: Context,
 ) -> tuple[Res, int]:
+    if needs_operator_key(config, request):
+        return request_rooms_as_operator(config, faculty_id, request, sockets)
     start_s = time.monotonic()
     response, elapsed_us = ask_faculty(request, faculty_id, endpoint, config.timing.answer_ms, security, sockets)
     # Any other failure came from a running faculty, or may have left the request with one.

@@ -48,7 +48,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.room_uses import uses_in_other_terms
-from projections.rooms.queries.timetable import is_listed_under, weekly_timetable
+from projections.rooms.queries.timetable import program_names, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
 
 
@@ -259,9 +259,7 @@ def _day_meeting_rows(
         rooms = {room.id: room for room, bits in zip(catalog.rooms, catalog.bits, strict=True) if bits & mask}
         for meeting in PlacementQuery(history, term).meetings_on(day):
             section, program = meeting.section, filters.program
-            is_selected = program in (None, section.program) or is_listed_under(
-                program or "", section.fit.further_names
-            )
+            is_selected = program is None or program in program_names(section.program, section.fit)
             if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
                 rows.append(dated_meeting_row(history, term, meeting, rooms.get(meeting.room or "")))
     if len(errors) == len(terms):

@@ -11,7 +11,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
-from projections.rooms.queries.timetable import listed_names
+from projections.rooms.queries.timetable import program_names
 
 ROOM: Final = "room"
 BUILDING: Final = "building"
@@ -139,7 +139,7 @@ def _bookings_with_meetings(
 
 
 def _program_names(booking: Booking) -> set[str]:
-    return {booking.program, *listed_names(booking.requirements.further_names)}
+    return program_names(booking.program, booking.requirements)
 
 
 def _build_calendar_section(booking: Booking) -> CalendarSection:

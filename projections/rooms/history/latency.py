@@ -212,15 +212,16 @@ class LatencyReadModel:
             case events.ProgramRegistered(faculty_id, program_id, program):
                 self._program_names_by_id.setdefault((faculty_id, program_id), program)
             case events.Reserved() as reserved_event:
-                self._on_request(reserved_event, entry, batch)
+                if (stamp := events.stamp_of(entry)) is None or not stamp.owner:  # a person answers a request in days
+                    self._on_request(reserved_event, entry, batch)
             case events.Denied() as denied_event:
                 row = self._on_request(denied_event, entry, batch)
                 if row.told in (None, DENIED):
                     row.code = denied_event.code
                 self._on_request_ended(row, DENIED, entry, batch)
             case events.Confirmed(faculty_id) | events.Rejected(faculty_id) | events.Expired(faculty_id):
-                row = self._row_of(faculty_id, entry.request_id)
-                self._on_request_ended(row, _ENDINGS[entry.type], entry, batch)
+                if (held_row := self.requests.get((faculty_id, request_id_key(entry.request_id)))) is not None:
+                    self._on_request_ended(held_row, _ENDINGS[entry.type], entry, batch)
             case _:
                 return
         self._record_first_event_time(batch)

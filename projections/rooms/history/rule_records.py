@@ -4,24 +4,25 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_left
+from dataclasses import dataclass, field
 from typing import Any
 
 from es.codec import Plain
 from projections.rooms.domain.term_rules import ROLES, Rejection, TermRules
 
 
+@dataclass(slots=True)
 class RuleRecords:
     """The rules of each term, the role of each event under them, and the owners and rejections of bookings by row."""
 
-    def __init__(self) -> None:
-        self.rules: dict[str, list[tuple[int, TermRules]]] = {}
-        """Each term's rules with the event that set them, oldest first."""
-        self.owners: dict[int, str] = {}
-        self.rows_by_owner: dict[str, list[int]] = {}
-        self.rejections: dict[int, Rejection] = {}
-        self._role_seqs = array("I")
-        self._roles = bytearray()
-        """For each event in `_role_seqs`, an index into ROLES."""
+    rules: dict[str, list[tuple[int, TermRules]]] = field(default_factory=dict)
+    """Each term's rules with the event that set them, oldest first."""
+    owners: dict[int, str] = field(default_factory=dict)
+    rows_by_owner: dict[str, list[int]] = field(default_factory=dict)
+    rejections: dict[int, Rejection] = field(default_factory=dict)
+    _role_seqs: array[int] = field(default_factory=lambda: array("I"))
+    _roles: bytearray = field(default_factory=bytearray)
+    """For each event in `_role_seqs`, an index into ROLES."""
 
     def add_owner(self, row: int, owner: str) -> None:
         self.owners[row] = owner

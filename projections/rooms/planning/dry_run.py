@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
 from projections.rooms.commands import (
@@ -21,8 +21,10 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions.results import result_of
 from projections.rooms.decisions.retries import without_past_rooms
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -49,6 +51,8 @@ class DryRun:
         self._machine, self._seq, self._now_us, self.faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
         self._next_program_id, self.since = ID_MAX, ""
+        self.role = ""
+        """The role in which commands are decided in a term with rules. By default, their actors imply it."""
         self.moved: set[tuple[int, str]] = set()
         """The faculty id and transaction id of each request that a correction has moved."""
         self.names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
@@ -61,6 +65,10 @@ class DryRun:
     @property
     def state(self) -> WriteModel:
         return self._machine.inventory
+
+    @property
+    def now(self) -> Moment:
+        return self._machine.moment_at(self._now_us)
 
     def copy(self) -> DryRun:
         machine = self._machine.fresh()
@@ -106,15 +114,13 @@ class DryRun:
             planned=planned_room_id,
             accept=True,
         )
-        return self._machine.decide(reserve, self._now_us)
+        return self._decide(reserve)
 
     def reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
         decision = self.decide_request(request, planned_room_id, term)
         self._apply_decision(decision)
         if isinstance(decision.answer, Proposal):  # it was already pending
-            decision = self._machine.decide(
-                Answer(request.transaction_id, request.faculty_id, accept=True), self._now_us
-            )
+            decision = self._decide(Answer(request.transaction_id, request.faculty_id, accept=True))
             self._apply_decision(decision)
         assert isinstance(decision.answer, Result), "accepting a proposal must produce a result"
         return decision.answer
@@ -127,7 +133,7 @@ class DryRun:
         correction: Correct | CorrectPlacements = Correct(*name, changes=changes)
         if amendments or self.since:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
-        decision = self._machine.decide(correction, self._now_us)
+        decision = self._decide(correction)
         self._apply_decision(decision)
         self.moved.update(change[:2] for change in changes)
         return decision.answer if isinstance(decision.answer, Result) else None
@@ -149,9 +155,14 @@ class DryRun:
 
     def execute(self, command: Command) -> object:
         """Decide and apply any command, and return its answer."""
-        decision = self._machine.decide(command, self._now_us)
+        decision = self._decide(command)
         self._apply_decision(decision)
         return decision.answer
+
+    def _decide(self, command: Any) -> Decision:
+        if self.role:
+            command = command._replace(attribution=Attribution(role=self.role))
+        return self._machine.decide(command, self._now_us)
 
     def _apply_decision(self, decision: Decision) -> None:
         for event in decision.events if isinstance(decision, Accepted) else ():

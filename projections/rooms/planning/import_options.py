@@ -9,7 +9,7 @@ from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.term_bookings import ImportHistory
 
 
-@added_fields("since", "list_name", "adopts", "overruled", "releases_missing")
+@added_fields("since", "list_name", "adopts", "overruled", "releases_missing", later=[("is_past_locked",)])
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
 
@@ -25,6 +25,7 @@ class ImportOptions(NamedTuple):
     adopts: Let a row take over an overlapping booking of its section that was made by hand.
     overruled: The indexes of the rows that win their conflicts, and may take over such a booking.
     releases_missing: Release the bookings whose rows have left the list.
+    is_past_locked: Set by the preview if the term's rules make every row begin today.
     """
 
     again: bool = False
@@ -38,16 +39,20 @@ class ImportOptions(NamedTuple):
     adopts: bool = False
     overruled: frozenset[int] = frozenset()
     releases_missing: bool = False
+    is_past_locked: bool = False
 
 
+@added_fields("is_operator")
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 
     unclear: The faculty id, or None, and the `name_key` of each row that could not be read. Their sections are not
         missing.
     faculty_ids: The faculties whose bookings the sender may change; None for all.
+    is_operator: False if the requests go through faculty processes, so that a term's rules apply to them.
     """
 
     history: ImportHistory = ImportHistory()
     unclear: Collection[tuple[int | None, str]] = frozenset()
     faculty_ids: Collection[int] | None = None
+    is_operator: bool = True

@@ -13,6 +13,7 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
+from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.booking_changes import BookingChanges
@@ -108,6 +109,10 @@ class ImportPreview:
     ) -> ListPreview:
         """Decide the requests in the order in which they will be sent."""
         dry_run, open_term = self._dry_run, self._dry_run.term(term)
+        if open_term.rules is not None:
+            dry_run.role = OPERATOR_ROLE if context.is_operator and not options.by_faculty else FACULTY_ROLE
+            if open_term.rules.locks_past_for(dry_run.role):
+                options = options._replace(since=max(options.since, str(dry_run.now.day)), is_past_locked=True)
         dry_run.since = since_in_effect(options.since, open_term.calendar)
         outcomes = list(dry_run.state.outcomes_in(open_term))
         comparison = ListComparison(requests, dry_run.state, open_term, outcomes, options, context)

@@ -173,6 +173,8 @@ class RowPreparer:
             requirements = limit_row_from_today(requirements, calendar, str(first_day))
             if str(first_day) > self._options.since and not (requirements.weeks or requirements.first):
                 requirements = requirements._replace(first=str(first_day))  # it would begin today by default
+        if self._options.is_past_locked:
+            requirements = limit_row_from_today(requirements, calendar, since)
         if date_scope(calendar, since).is_default:
             requirements = requirements._replace(since=since)
         request = _with_dates(request, requirements, calendar)

@@ -151,6 +151,8 @@ def _build_bookings(
     bookings, recognizer = [], _OlderImports(state, term, rows)
     amended = history.amended or {}
     for key, outcome in outcomes:
+        if term.requests.owner_of(key):  # a requester's booking is no section, whatever its title
+            continue
         original = state.original_requirements(key, outcome)
         request = ImportedRequest(
             0,

@@ -24,6 +24,7 @@ from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Time
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
 from projections.rooms.domain.requirements import Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
+from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.records import TermRoomHistory
@@ -89,7 +90,7 @@ def weekly_timetable(
     The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
     state. Occupying a joined room occupies its parts, and the timetable of a joined room includes those of its parts.
     `today` limits it to that day onward (see `queries.upcoming`), and `with_past` adds the past meetings of released
-    requests. Raise KeyError for an unknown term.
+    requests. Pending requests are omitted. Raise KeyError for an unknown term.
     """
     term_history = chronicle.terms[term]
     seq = (term_history.last_seq or chronicle.seq) if seq is None else seq
@@ -105,7 +106,7 @@ def weekly_timetable(
     timetable: list[Meeting] = []
     for holder, dated_times in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
         booking = chronicle.booking(holder.row, seq)
-        if requests is None or booking.number in requests:
+        if not booking.is_pending_request and (requests is None or booking.number in requests):
             assigned_room = catalog.rooms[holder.position]
             single_rooms = (rooms[part] for part in assigned_room.parts or (assigned_room.id,) if part in rooms)
             for shown_room in [assigned_room] if assigned_room.id == room else single_rooms:
@@ -117,7 +118,7 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
 
     def belongs_to_program(booking: Booking) -> bool:
-        return booking.program == program or is_listed_under(program, booking.requirements.further_names)
+        return program in program_names(booking.program, booking.requirements)
 
     return {booking.number for booking in history.search(belongs_to_program, term)}
 
@@ -185,6 +186,8 @@ def course_titles(history: RequestHistory, term: str, *, with_held: bool = True)
     """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
     titles: dict[str, str] = {}
     for booking in history.bookings(term, _ACTIVE if with_held else (CONFIRMED, CLOSED)):
+        if booking.owner:
+            continue
         titles[booking.program] = booking.requirements.title or titles.get(booking.program, "")
         for name in _course_names(booking.requirements.also):
             titles.setdefault(name, "")
@@ -205,9 +208,15 @@ def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, li
     """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
     requests: dict[str, list[int]] = {}
     for booking in history.bookings(term, (CONFIRMED, CLOSED)):
-        for name in (section_name(booking.program, booking.requirements.group), *booking.requirements.further_names):
+        names = section_name(booking.program, booking.requirements.group), *booking.requirements.further_names
+        for name in () if booking.owner else names:
             requests.setdefault(name, []).append(booking.number)
     return requests
+
+
+def program_names(program: str, requirements: Requirements) -> set[str]:
+    """Return the programs whose timetables show a booking. A requester's title must not select a course's."""
+    return set() if program == REQUESTS_PROGRAM else {program, *listed_names(requirements.further_names)}
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias
 
 from es.codec import Plain
@@ -18,14 +19,12 @@ class OwnedRequest(NamedTuple):
     was_granted_at_once: bool = False
 
 
+@dataclass(slots=True)
 class OwnedRequests:
     """The requesters' transactions in every state, by faculty id and request id, and by owner."""
 
-    __slots__ = ("_keys_by_owner", "_requests")
-
-    def __init__(self) -> None:
-        self._requests: dict[_Key, OwnedRequest] = {}
-        self._keys_by_owner: dict[str, list[_Key]] = {}
+    _requests: dict[_Key, OwnedRequest] = field(default_factory=dict)
+    _keys_by_owner: dict[str, list[_Key]] = field(default_factory=dict)
 
     def add(self, key: _Key, request: OwnedRequest) -> None:
         self._requests[key] = request

@@ -1,0 +1,33 @@
+"""The readers that must not take a requester's request for a short hold or for a course."""
+
+from __future__ import annotations
+
+from ops.services.calendars.calendar_sections import select_sections
+from projections.rooms.history.latency import LatencyReadModel
+from projections.rooms.queries.timetable import programs_in, weekly_timetable
+from tests.unit.rooms.ruled_campus import TERM, RuledCampus, weekly
+
+
+def test_a_request_joins_the_timetable_when_it_is_approved_and_never_joins_a_course():
+    campus = RuledCampus()
+    campus.book("class", weekly("MO 08:00-10:00"))
+    campus.ask("talk", program="Algebra")
+    assert len(weekly_timetable(campus.history, TERM)) == 1
+    campus.answer("talk")
+    history = campus.history
+    assert len(weekly_timetable(history, TERM)) == 2 and programs_in(history, TERM) == ["Algebra"]
+    assert len(weekly_timetable(history, TERM, program="Algebra")) == 1
+    assert len(select_sections(history, TERM, program="Algebra").sections) == 1
+
+
+def test_latency_reports_leave_out_requests():
+    campus, model = RuledCampus(), LatencyReadModel()
+    campus.book("class", weekly("MO 08:00-10:00"))
+    campus.ask("approved")
+    campus.answer("approved")
+    campus.ask("expires", room="A2")
+    campus.set_log_time("2031-04-01 08:00")
+    campus.expire()
+    for batch in campus.batches:
+        model.apply_batch(batch)
+    assert [row.transaction_id for row in model.requests.values()] == ["class"]

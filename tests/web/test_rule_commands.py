@@ -1,0 +1,105 @@
+"""`aulario term rules`, `today`, `approve` and `reject` against a running cluster."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from uuid import uuid4
+
+import pytest
+
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import ProgramRequest
+from nodes.transport.curve import security_of
+from nodes.transport.sockets import context
+from ops.services.server_requests import ask_primary
+from ops.services.submit import ask_faculty
+from projections.rooms.commands import Proposal, Reserve
+from projections.rooms.domain.attribution import PROXY, Attribution
+from tests.unit.rooms.ruled_campus import on, weekly
+
+SETTINGS = {"AULARIO_NOW": "2031-03-12 09:30"}
+
+
+@pytest.fixture
+def ruled_term(site, tmp_path):
+    """A running term with its own rooms `one`, `two` and `small`, whose ids begin with the term's name."""
+    term, rooms = f"t{uuid4().hex[:6]}", tmp_path / "rooms.csv"
+    rows = (f"{term}-{name},classroom,Main,{seats}" for name, seats in (("one", 40), ("two", 40), ("small", 5)))
+    rooms.write_text("\n".join(("id,kind,building,seats", *rows)))
+    site.run("term", "open", term, "--rooms", rooms, "--yes")
+    site.run("term", "dates", term, "2031-02-24", "2031-05-30")
+    assert "has no rules" in site.run("term", "rules", term)
+    site.run("term", "rules", term, "--open-to", "everyone", "--hours", "Mo-Fr 7-21, Sa 8-13", "--lock-past")
+    return term
+
+
+def ask(site, term, title, day=19, name="eva"):
+    requirements = on(f"2031-03-{day} 10:00-12:00", seats=20)
+    request = Reserve(str(uuid4()), 1, "F", 0, title, term, 1, 0, fit=requirements, planned=f"{term}-one", by_name=True)
+    request = request._replace(attribution=Attribution(name, PROXY, role="requester"))
+    with context() as sockets:
+        return ask_primary(site.cluster.config, request, principals.web("a"), sockets)[0]
+
+
+def pending(site, term):
+    rows = site.rows("today", "--term", term)
+    return {row["section"]: row for row in rows if row["kind"] == "pending_request"}
+
+
+def test_rules_are_printed_and_changed_one_by_one(site, ruled_term):
+    changed = site.run("term", "rules", ruled_term, "--request-rooms", f"main, {ruled_term}-two", "--pending-max", 2)
+    assert "hours             Mo-Fr 07:00-21:00, Sa 08:00-13:00" in changed
+    assert "no room, building or label Gym" in site.run(
+        "term", "rules", ruled_term, "--without-approval", "Gym", code=1
+    )
+    site.run("term", "rules", ruled_term, "--open-to", "operators", "--as", "faculty:1", code=1)
+    site.run("term", "rules", ruled_term, "--hours", "any", "--no-lock-past", "--request-rooms", "all")
+    [shown] = site.rows("term", "rules", ruled_term)
+    assert shown["rules"] == {
+        "open_to": "everyone", "hours": [], "lock_past": False, "request_rooms": [], "without_approval": [],
+        "notice_hours": 24, "answer_days": 7, "pending_max": 2,
+    }  # fmt: skip
+
+
+def test_an_operator_s_command_is_exempt_but_a_program_is_not(site, ruled_term):
+    config = site.cluster.config
+    request = ProgramRequest("Night school", 1, 0, ruled_term, fit=weekly("MO 21:00-23:00"))
+    security, endpoint = security_of(config, principals.program(1)), config.faculty(1).endpoint
+    with context() as sockets:
+        refusal, _ = ask_faculty(request, 1, endpoint, config.timing.answer_ms, security, sockets)
+    assert (refusal.code, refusal.reason.code) == ("RULE_VIOLATION", "OUTSIDE_HOURS")
+    options = "--faculty", 1, "--term", ruled_term, "--when", "Mo 21-23", "--whole-term"
+    [result] = site.rows("request", "Night school", 1, 0, *options)
+    release = "release", result["transaction_id"], "--faculty", 1, "--reason", "over", "--whole-term"
+    assert "lock-past" in site.run(*release, "--as", "faculty:1", code=1)
+    site.run(*release)
+
+
+def test_requests_are_listed_by_deadline_and_answered_several_at_once(site, ruled_term):
+    for title, day in (("Later", 21), ("Soon", 14), ("Moved", 18), ("Declined", 17)):
+        assert isinstance(ask(site, ruled_term, title, day), Proposal)
+    numbers = {title: row["request"] for title, row in pending(site, ruled_term).items()}
+    assert list(numbers) == ["Soon", "Declined", "Moved", "Later"]
+    assert "4 pending requests" in site.run("today", "--term", ruled_term)
+    assert "Soon" not in site.run("room", "week", f"{ruled_term}-one", "--term", ruled_term)
+
+    site.run("reject", numbers["Declined"], "--reason", "exam week")
+    site.run("approve", numbers["Moved"], "--room", f"{ruled_term}-small", code=1)
+    assert "Moved" in pending(site, ruled_term)
+    for _ in range(2):
+        site.run("approve", numbers["Moved"], "--room", f"{ruled_term}-two")
+    assert "Moved" in site.run("room", "week", f"{ruled_term}-two", "--term", ruled_term)
+    results = site.rows("approve", numbers["Soon"], numbers["Declined"], code=1)
+    assert [(row["title"], row["outcome"]) for row in results] == [("Soon", "approved"), ("Declined", "rejected")]
+
+    closure = "room", "close", f"{ruled_term}-one", "--term", ruled_term, "--on", "2031-03-21", "--reason", "flood"
+    for options in (["--dry-run"], []):
+        assert f"request {numbers['Later']} of eva: Later" in site.run(*closure, *options)
+    assert pending(site, ruled_term) == {}
+
+
+def test_of_50_simultaneous_requests_for_one_room_one_is_pending(site, ruled_term):
+    with ThreadPoolExecutor(50) as threads:
+        replies = list(threads.map(lambda number: ask(site, ruled_term, "Talk", name=f"person {number}"), range(50)))
+    assert sorted(getattr(reply, "code", "pending") for reply in replies) == ["NOT_FREE"] * 49 + ["pending"]
+    assert len(site.rows("today", "--term", ruled_term)) == 1
