@@ -157,7 +157,9 @@ class _Correction:
         closures = closures_after(event, self._catalog, self._term.closed_times)
         self.displaced_requests = requests_in_closed_rooms(self._state, self._term, closures)
         if len(self.displaced_requests) >= DECISION_EVENTS_MAX:
-            message = f"the closure would reject {len(self.displaced_requests)} requests; close fewer rooms at once"
+            message = (
+                f"the closure would reject {len(self.displaced_requests)} requests; close fewer rooms or days at once"
+            )
             raise CorrectionRefused(commands.BAD_FIELD, message)
         free_rooms = self._occupancy_without_affected(closures)
         self._keep_rooms(free_rooms)

@@ -14,7 +14,7 @@ from projections.rooms import commands, events
 from projections.rooms.commands import Answer, CorrectPlacements, Release, Reserve
 from projections.rooms.decisions.attributed_commands import refuse_command
 from projections.rooms.decisions.callers import Caller
-from projections.rooms.decisions.field_validation import find_bad_field, is_text, truncate_reason
+from projections.rooms.decisions.field_validation import conflict_reason, find_bad_field, is_text, truncate_reason
 from projections.rooms.decisions.reserve import DecisionSettings, decide_reserve
 from projections.rooms.decisions.results import (
     bad_field_result,
@@ -102,7 +102,12 @@ def decide_room_request(
         except InvalidDates as error:
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
         settings, command = replace(settings, hold_ms=hold_ms), command._replace(accept=not needs_approval)
-    return decide_reserve(state, settings, command, now_us, owner)
+    decision = decide_reserve(state, settings, command, now_us, owner)
+    # A plan's room is only a preference, so other retries ignore it.
+    rooms = (*decision.answer.classrooms, *decision.answer.labs, *decision.answer.mobile)
+    if rooms and command.planned not in rooms:
+        return ReadResult(invalid_result(command.transaction_id, commands.CONFLICT, conflict_reason(["prevista"])))
+    return decision
 
 
 def _check_room_request(

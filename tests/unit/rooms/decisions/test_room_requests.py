@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
 from itertools import permutations
 
 import pytest
@@ -68,6 +69,7 @@ def test_a_request_is_pending_until_a_coordinator_approves_it(campus):
     proposal = campus.ask("talk", accept=True)
     assert proposal.classrooms == ("A1",) and proposal.deadline_us == campus.now_us + 7 * DAY_US
     assert campus.ask("talk") == proposal and not campus.machine.has_short_deadlines()
+    assert campus.ask("talk", room="A2").code == "CONFLICT"
     [booking] = campus.history.pending_requests(TERM, {1})
     assert (booking.name, booking.program, booking.owner) == ("Title of talk", REQUESTS_PROGRAM, "eva")
     assert booking.deadline_us == proposal.deadline_us and campus.history.pending_requests(TERM, {2}) == []
@@ -185,6 +187,18 @@ def test_one_of_50_requests_for_a_room_is_pending(campus):
     replies = [campus.ask(f"r{number}", by=EVA._replace(name=f"person {number}")) for number in range(50)]
     assert isinstance(replies[0], Proposal) and {reply.code for reply in replies[1:]} == {"NOT_FREE"}
     assert len(campus.history.pending_requests()) == 1 and not campus.events("Denied")
+
+
+@pytest.mark.slow
+def test_5000_pending_requests_of_one_faculty_reach_no_quota():
+    campus = RuledCampus()
+    for number in range(5_000):
+        day, slot = divmod(number, 200)
+        meeting = str(date(2031, 3, 17) + timedelta(day)), 5 * slot, 5 * slot + 5
+        reply = campus.ask(f"r{number}", Requirements(dates=(meeting,)), by=EVA._replace(name=f"p{number % 2_000}"))
+        assert isinstance(reply, Proposal)
+    deadlines = [booking.deadline_us for booking in campus.history.pending_requests()]
+    assert len(deadlines) == 5_000 and deadlines == sorted(deadlines) and len(campus.machine.inventory.programs) == 1
 
 
 RACERS = {

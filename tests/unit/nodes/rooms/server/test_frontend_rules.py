@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from es.codec import GENESIS_HASH, LogEntry, encode_batch
 from nodes.rooms.wire.messages import (
     CloseRequest,
     CorrectRequest,
@@ -102,3 +103,13 @@ def test_a_requester_changes_only_their_own_booking(frontend, sender):
         "ACCEPTED",
         "RELEASED",
     ]
+
+
+def test_metrics_count_a_request_as_pending_and_not_as_an_expired_hold(frontend):
+    def samples():
+        return {sample.name: sample.value for family in frontend.metrics.collect() for sample in family.samples}
+
+    assert samples()["aulario_pending_requests"] == 1
+    entries = [LogEntry(index, "rooms", "Expired", 1, "es", name, (3,)) for index, name in enumerate(("talk", "hold"))]
+    frontend.core.on_committed([encode_batch(1, 100, GENESIS_HASH, 0, entries)])
+    assert samples()["aulario_holds_expired_total"] == 1
