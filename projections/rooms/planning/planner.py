@@ -237,7 +237,7 @@ def _explain_unassigned(
     def other_times(section: Section) -> Sequence[OtherTime]:
         calendar = week_numbering_calendar(section.fit, term.calendar)
         teaching_hours = event_hours if is_single_date(section.fit) else class_hours
-        return teaching_hours.other_times(section.fit, partial(free_room, section), calendar)
+        return teaching_hours.other_times(section.fit, partial(free_room, section), calendar, term.rules)
 
     unassigned = {}
     for index, section in enumerate(problem.sections):

@@ -8,9 +8,11 @@ from datetime import timedelta
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_overlap, meetings
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, parse_date
+from projections.rooms.domain.term_rules import TermRules
 
 SUGGESTIONS_MAX: Final = 3
 
@@ -59,14 +61,18 @@ class TeachingHours:
         fit: Requirements,
         free_room: Callable[[Requirements], str | None],
         calendar: TermCalendar | None = None,
+        rules: TermRules | None = None,
     ) -> Sequence[OtherTime]:
         """Return the nearest times, no two of which overlap, for which `free_room` names a room.
 
-        Without the term's `calendar`, only a request that has no `schedule` can be shifted.
+        Without the term's `calendar`, only a request that has no `schedule` can be shifted. The times lie within the
+        opening hours of `rules`.
         """
         suggestions: list[OtherTime] = []
         suggested_hours: list[Hours] = []
         for hours in self._candidate_shifted_hours(fit.hours):
+            if rules is not None and Times.of(hours) - Times.of(rules.hours):
+                continue
             if any(hours_overlap(hours, other_hours) for other_hours in suggested_hours):
                 continue
             try:

@@ -231,7 +231,8 @@ class _Remedies:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
         bookings = (booking.requirements for booking in self._history.bookings(self._parameters.term, [CONFIRMED]))
         teaching_hours = TeachingHours.usual(bookings, for_series=not is_single_date(self._booking.requirements))
-        for hours, _ in teaching_hours.other_times(pattern, self._first_free_room):
+        rules = self._history.rules(self._parameters.term)
+        for hours, _ in teaching_hours.other_times(pattern, self._first_free_room, rules=rules):
             free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(without_weeks(hours)))
             yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 

@@ -1,9 +1,13 @@
-"""The readers that must not take a requester's request for a short hold or for a course."""
+"""Queries in a term with rules. They must not take a requester's request for a short hold or for a course."""
 
 from __future__ import annotations
 
+from datetime import date
+
 from ops.services.calendars.calendar_sections import select_sections
+from projections.rooms.domain.meeting_times import hour_texts, parse_meeting_times
 from projections.rooms.history.latency import LatencyReadModel
+from projections.rooms.queries.shortfalls import other_times_for
 from projections.rooms.queries.timetable import programs_in, weekly_timetable
 from tests.unit.rooms.ruled_campus import TERM, RuledCampus, weekly
 
@@ -31,3 +35,11 @@ def test_latency_reports_leave_out_requests():
     for batch in campus.batches:
         model.apply_batch(batch)
     assert [row.transaction_id for row in model.requests.values()] == ["class"]
+
+
+def test_suggested_times_lie_within_the_opening_hours():
+    campus = RuledCampus(hours=parse_meeting_times(["MO 08:00-10:00", "MO 15:00-17:00"]))
+    for name in "abc":
+        campus.book(name, weekly("MO 08:00-10:00", seats=20))
+    remedies = other_times_for(campus.history, campus.booking("c").number, date(2031, 3, 12))
+    assert [hour_texts(remedy.hours) for remedy in remedies] == [["MO 15:00-17:00"]]
