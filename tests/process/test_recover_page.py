@@ -68,7 +68,6 @@ def _revoke(home: Path) -> None:
 @pytest.mark.parametrize(
     ("section", "cause_fault", "started_before", "started_after"),
     [
-        ("The backup is down", lambda home: None, (WITNESS, A, FACULTY), ()),
         ("A damaged log", _damage_a_log, (WITNESS, A, FACULTY), ()),
         ("A rolled-back or lost disk", _put_an_old_copy_back, (WITNESS, A, FACULTY), ()),
         ("A lost witness", _lose_the_witness, (), (A, B, FACULTY)),

@@ -118,9 +118,7 @@ def test_server_decides_the_same_with_and_without_its_snapshot(directory: Path, 
     if is_damaged:
         flip(directory / "server-a" / DIRECTORY / "state", lambda data: iter([len(data) // 2]))
     with running(directory) as (_, stderr_path):
-        wait_for(
-            lambda: "another epoch" in stderr_path.read_text() or "leading" in stderr_path.read_text(), "server a leads"
-        )
+        wait_for(lambda: "as primary" in stderr_path.read_text(), "server a leads")
         assert stderr_path.read_text().count(READS_ALL) == is_damaged
         released = aulario("release", "t3", "--faculty", 1, "--reason", "roof", "--dir", directory, "-o", "json")
         assert released.returncode == 0, released.stderr

@@ -309,7 +309,7 @@ def test_cp11_server_cannot_impersonate_another_server_or_role(
     listener_name: str,
     impersonated: str,
 ) -> None:
-    listener, register = listeners[listener_name], running.complete_status()["witness"]
+    listener, register = listeners[listener_name], witness_state(running)
     own_member = Member(listener.authorized.partition(":")[2], "i")
     name = running.active()["name"] if impersonated == "the active one" else impersonated
     messages = forged_messages(listener_name, running.config.cluster_id, own_member, Member(name, "i"))
@@ -318,9 +318,14 @@ def test_cp11_server_cannot_impersonate_another_server_or_role(
     wait_for(lambda: listener.refusal_counts()["identity"] >= expected_refusals, f"{len(messages)} messages refused")
     assert listener.refusal_counts()["identity"] == expected_refusals
     assert activity_metrics(running) == metrics_before
-    assert running.complete_status()["witness"] == register
+    assert witness_state(running) == register
     open_transaction.finish()
     assert not impostor.poll(0)
+
+
+def witness_state(running: RunningCluster) -> dict:
+    """Return the witness's status without its free disk space, which other processes change."""
+    return {key: value for key, value in running.complete_status()["witness"].items() if key != "disk"}
 
 
 def receive_reply(socket: Socket) -> WireMessage:
