@@ -14,6 +14,7 @@ from nodes.rooms.wire.schema import PlacementsRequest, RegistrarAnswer, Res
 from nodes.transport.sockets import Context, context
 from ops.services.sender import Sender
 from ops.services.server_requests import ask_primary, with_attribution
+from ops.text.reasons import OTHER_ROOM
 from projections.rooms import commands
 from projections.rooms.commands import Answer, Change, Proposal, Reserve
 from projections.rooms.domain.catalog import LAB, Room
@@ -30,8 +31,6 @@ REJECTED: Final = "rejected"
 EXPIRED: Final = "expired"
 REFUSED: Final = "refused"
 UNKNOWN: Final = "unknown"
-
-MOVE_REASON: Final = "approved with another room"
 
 _OUTCOME_BY_CODE: Final = {commands.REJECTED: REJECTED, commands.ACK_TIMEOUT: EXPIRED}
 
@@ -91,7 +90,7 @@ def plan_answer(booking: Booking, role: Principal, *, approve: bool, reason: str
     _check_other_room(booking, role, room)
     # A repeated answer gets the same id, so the primary recognizes the move as a retry.
     move_id = str(uuid5(NAMESPACE_OID, f"{booking.number} {room}"))
-    move = PlacementsRequest(move_id, booking.term.name, MOVE_REASON, changes=(Change(*booking.key, rooms[0], room),))
+    move = PlacementsRequest(move_id, booking.term.name, OTHER_ROOM, changes=(Change(*booking.key, rooms[0], room),))
     return PlannedAnswer(booking.number, role, answer, move)
 
 

@@ -8,6 +8,7 @@ from datetime import date
 from itertools import chain, groupby
 from typing import Final
 
+from ops.terminal.time_zone import local_datetime
 from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
@@ -42,6 +43,12 @@ def date_in_words(day: date, translate: Translations, *, weekday: bool = False) 
 def meeting_in_words(meeting: Occurrence, translate: Translations) -> str:
     """Format a meeting: `Tuesday, October 13, 10:00–11:30`."""
     return f"{date_in_words(meeting.day, translate, weekday=True)}, {time_range_in_words(meeting.start, meeting.end)}"
+
+
+def timestamp_in_words(ts_us: int, translate: Translations) -> str:
+    """Format a log time in the cluster's time zone: `October 13, 9:05`."""
+    time = local_datetime(ts_us)
+    return f"{date_in_words(time.date(), translate)}, {time.hour}:{time.minute:02}"
 
 
 def date_range_in_words(first: date, last: date, translate: Translations) -> str:

@@ -13,7 +13,9 @@ HOURS_CHANGED: Final = "its hours were changed"
 ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
+OTHER_ROOM: Final = "approved with another room"
 _OWN_REASONS: Final = {
+    OTHER_ROOM: "story.other_room",
     SAMPLES_REPLACED: "story.samples_replaced",
     ROW_CHANGED: "story.row_changed",
     HOURS_CHANGED: "story.hours_changed",

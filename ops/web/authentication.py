@@ -53,6 +53,7 @@ from ops.cluster.sign_in_codes import (
     web_directory,
 )
 from ops.terminal.options import pasteable_command, pasteable_option
+from projections.rooms.domain import term_rules
 from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
 
 _KEY: Final = "session_key"
@@ -110,6 +111,18 @@ class SignedInUser(NamedTuple):
     def is_requester(self) -> bool:
         """Whether this person may only ask for rooms. A requester has no other role."""
         return REQUESTER in self.speaks_as
+
+    @property
+    def owner(self) -> str:
+        """The owner of a requester's bookings. It is empty for other people."""
+        return term_rules.owner_of(self.attribution.name) if self.is_requester else ""
+
+    @property
+    def role(self) -> str:
+        """The role in which a term's rules apply to this person."""
+        if self.is_requester:
+            return term_rules.REQUESTER_ROLE
+        return term_rules.OPERATOR_ROLE if self.operator else term_rules.FACULTY_ROLE
 
     def actor_for_faculty(self, faculty_id: int) -> Principal | None:
         """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""

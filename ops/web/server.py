@@ -25,6 +25,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.terminal.time_zone import zone_name
+from ops.text.dates import timestamp_in_words
 from ops.text.translations import (
     LANGUAGES,
     Translations,
@@ -167,6 +168,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         number(n)            a number formatted for the reader's language
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
+        date_and_minute(us)  the date in words, with the hour and minute
         zone                 the name of the time zone
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
         asked_for            the query parameters
@@ -185,6 +187,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "clock": format_time_of_day,
         "day": format_local_date,
         "moment": format_date_and_time,
+        "date_and_minute": partial(timestamp_in_words, translate=texts),
         "zone": zone_name(),
         "person": person,
         "asked_for": request.query_params,

@@ -44,6 +44,7 @@ FOR_OWN_FACULTY = {
     "request": Attempt("POST", "/pedir", f"{NEW_REQUEST}&entendido=FR 08:00-10:00"),
     "hold": Attempt("POST", "/pedir/antes", f"{NEW_REQUEST}&entendido=FR 08:00-10:00"),
     "answer": Attempt("POST", "/solicitudes/{held}/respuesta", "respuesta=si"),
+    "approve": Attempt("POST", "/solicitudes/respuestas", "solicitud={pending}&respuesta=si"),
     "release": Attempt("POST", "/solicitudes/{booking}/liberar", "motivo=test"),
     "dismiss": Attempt("POST", "/solicitudes/{denied}/descartar"),
     "take an offer": Attempt("POST", "/solicitudes/{denied}/oferta", "id={id}&oferta={offer}"),
@@ -78,6 +79,9 @@ FOR_OPERATORS = {
     "import rooms": Attempt("POST", "/periodos/lista", "periodo={term}", "Room,Seats\nA-1,30\nA-2,40\nA-3,60\nB-1,10"),
     "send an operator's rooms": Attempt("POST", "/periodos/lista/{rooms_key}"),
     "set dates": Attempt("POST", "/periodos/fechas?periodo={term}", "desde=2026-08-31&hasta=2026-12-11"),
+    "set rules": Attempt(
+        "POST", "/periodos/reglas?periodo={term}", "open_to=everyone&notice_hours=1&answer_days=2&pending_max=3"
+    ),
     "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),
     "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}"),
 }
@@ -136,6 +140,10 @@ class Scene(dict):
     def _held(self):
         self._request("known", hours=["TU 08:00-10:00"])  # only a known program can hold rooms
         return self._request("held", hours=["WE 08:00-10:00"], hold=True)
+
+    def _pending(self):
+        request_id = self._writer.ask_as_requester("pending", self["faculty"])
+        return next(row["seq"] for row in self._writer.api.get("/requests")["requests"] if row["id"] == request_id)
 
     def _unplaced(self):
         number = self._request("unplaced", hours=[f"SA 0{self['faculty']}:00-0{self['faculty']}:30"], seats=60)

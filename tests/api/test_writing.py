@@ -21,7 +21,9 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
     row = {"faculty": 1, "program": "Art", "hours": "Tu 8-10"}
     request_body = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
     import_id = writer.send_list([row | {"program": "Wrong", "hours": "Fr 8-10"}])["import_id"]
+    answer = {"faculty": 1, "id": writer.ask_as_requester("pending"), "accept": True}
     calls = {
+        "answer_requests_in_list": [("/answers", {"answers": [answer]})],
         "undo_import": [(f"/imports/{import_id}", None)],
         "import_sections": [(f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("", "?plan=true")],
         "request_rooms": [(writer.path("new"), request_body), (writer.path("new-hold"), request_body | {"hold": True})],

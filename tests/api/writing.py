@@ -33,6 +33,15 @@ class Writer:
         body = {"program": "Art", "term": self.term, "hours": ["MO 08:00-10:00"]} | fields
         return self.call("PUT", self.path(name), body, status=status, token=token)
 
+    def ask_as_requester(self, name, faculty=1):
+        """Open the term to everyone, and return the id of a new pending request."""
+        self.api.run("term", "rules", self.term, "--open-to", "everyone")
+        request_id = f"{self.term}-{name}-{faculty}"
+        body = {"program": "Talk", "term": self.term, "room": f"A-{faculty}", "dates": ["2026-09-03 18:00-19:00"]}
+        token = self.api.token("requester")
+        assert self.call("PUT", f"/faculties/{faculty}/requests/{request_id}", body, token=token)["status"] == "HELD"
+        return request_id
+
     def correct(self, name, *, status=200, **fields):
         body = {"term": self.term, "reason": "repairs"} | fields
         return self.call("PUT", f"/corrections/{self.term}-{name}", body, status=status)

@@ -5,17 +5,21 @@ from __future__ import annotations
 import socket
 from contextlib import contextmanager
 from http.client import HTTPConnection
+from pathlib import Path
 from tempfile import TemporaryDirectory
+from urllib.parse import urlencode
 
 from ops.chat.bootstrap import ensure_chat_directory
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
+from tests.api.client import Api
 from tests.process.running_cluster import aulario
 from tests.waiting import WITHIN_S
 from tests.web.client import Client
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site
 
+TERM, OPERATOR, COORDINATOR = "2026-2", "registrar@example.edu", "luis@example.edu"
 WEB = """
 [web]
 socket = "{socket}"
@@ -34,7 +38,7 @@ public_timetable = true
 class ProxyClient(Client):
     """A browser whose requests arrive through the proxy's socket, under a user's name."""
 
-    def __init__(self, site, user, path="/", language="en"):
+    def __init__(self, site: Site, user: str, path: str = "/", language: str = "en") -> None:
         super().__init__(site.url, language)
         self._socket_path, self._user = str(site.cluster.config.web.socket), user
         self.goto(path)
@@ -50,13 +54,17 @@ class ProxyClient(Client):
         return connection
 
 
+def init_with_proxy(directory: Path, socket_path: Path) -> None:
+    init = aulario("init", "--dir", directory, "--faculties", 2, "--base-port", find_free_base_port())
+    assert init.returncode == 0, init.stderr
+    with (directory / "aulario.toml").open("a") as file:
+        file.write(WEB.format(socket=socket_path))
+
+
 @contextmanager
 def proxied_site(directory, *, with_chat=False):
     with TemporaryDirectory() as sockets:  # a socket's path must be short
-        init = aulario("init", "--dir", directory, "--faculties", 2, "--base-port", find_free_base_port())
-        assert init.returncode == 0, init.stderr
-        with (directory / "aulario.toml").open("a") as file:
-            file.write(WEB.format(socket=f"{sockets}/web.sock"))
+        init_with_proxy(directory, Path(sockets) / "web.sock")
         if with_chat:  # only its pages run
             ensure_chat_directory(config_in_force(directory), directory)
         with in_process_cluster(directory) as cluster:
@@ -68,3 +76,29 @@ def linked_requester(site, account, language="en"):
     client = Client(site.url, language)
     client.sign_in(site.run("web", "link", "--as", "requester", "--name", account).strip())
     return client
+
+
+def open_term(site: Site | Api) -> None:
+    """Open TERM to everyone. Its rooms are A-1 to A-60, Study, which needs no approval, and Senate, which is barred."""
+    rooms = [
+        "room,building,seats",
+        *(f"A-{number},Aula,40" for number in range(1, 61)),
+        "Study,Library,8",
+        "Senate,Hall,90",
+    ]
+    path = site.cluster.directory / "rooms.csv"
+    path.write_text("\n".join(rooms))
+    site.run("term", "open", TERM, "--rooms", path, "--yes")
+    site.run("term", "dates", TERM, "2026-08-03", "2026-11-28")
+    site.run(
+        "term", "rules", TERM, "--open-to", "everyone", "--hours", "Mo-Fr 8-20, Sa 9-12", "--lock-past",
+        "--request-rooms", "Aula,Library", "--without-approval", "Study", "--pending-max", 3,
+    )  # fmt: skip
+
+
+def ask(client: Client, room: str, title: str, **fields: str) -> str:
+    """Submit the form, by default for Wednesday at 14:00. Return the URL of the next page, without its query."""
+    values = {"aula": room, "titulo": title, "fecha": "2026-08-26", "desde": "14:00", "hasta": "15:00", "facultad": "1"}
+    client.goto(f"/pedir/aula?{urlencode(values | fields)}")
+    client.submit()
+    return client.url.partition("?")[0]

@@ -17,7 +17,7 @@ from ops.web.authentication import UserSessions
 from ops.web.live.log_follower import LogFollower
 from tests.api.client import Api
 from tests.api.page_routes import urls_of
-from tests.web.client import Client
+from tests.web.client import URLENCODED, Client
 from tests.web.requesters import ProxyClient, linked_requester, proxied_site
 
 ALLOWED = {
@@ -25,6 +25,17 @@ ALLOWED = {
     "GET /sesion",
     "GET /aulas",
     "GET /aulas/semana",
+    "GET /pedir/aula",
+    "POST /pedir/aula",
+    "GET /pedir/aula/espera",
+    "GET /solicitudes",
+    "GET /solicitudes/{number:int}",
+    "POST /solicitudes/{number:int}/retirar",
+    "POST /solicitudes/{number:int}/cancelar",
+    "GET /api/requests",
+    "PUT /api/faculties/{f}/requests/{id}",
+    "PUT /api/faculties/{f}/requests/{id}/answer",
+    "DELETE /api/faculties/{f}/requests/{id}",
 }
 
 WITHOUT_SESSION = {
@@ -103,7 +114,8 @@ def test_only_the_known_routes_answer_a_requester(site, monkeypatch):
             return websocket_status(client, url)
         if path.startswith("/api/"):
             return api.send(method, url, token=None if client is stranger else token).status
-        return client.request(method, url).status
+        form = {"Content-Type": URLENCODED}
+        return client.request(method, url, b"facultad=1" if method == "POST" else None, form).status
 
     requester = linked_requester(site, "eva@example.edu")
     answering = {route for route in routes - WITHOUT_SESSION if status_of(requester, route) not in (403, 405)}

@@ -12,6 +12,7 @@ from typing import Final
 
 from es.name_validation import is_name
 from projections.rooms.domain.name_matching import search_key
+from projections.rooms.domain.term_rules import owner_of
 
 ACCOUNT_CHARS_MAX: Final = 80
 _ACCOUNT: Final = re.compile(r"\w[\w.+'-]*(@[\w.-]+)?")
@@ -25,8 +26,8 @@ def is_account_name(name: str) -> bool:
 
 def find_similar_account(name: str, known_names: Iterable[str]) -> str | None:
     """Return a known account that a new name resembles. Return None if the name itself is known."""
-    owners = {known.lower() for known in known_names}
-    if name.lower() in owners:
+    owners = set(map(owner_of, known_names))
+    if owner_of(name) in owners:
         return None
     # The domain is left out: it is often omitted, and would make all addresses similar.
     owners_by_key = {_user_key(owner): owner for owner in sorted(owners)}

@@ -183,11 +183,11 @@ class CommandSender:
     async def decide(
         self, faculty_id: int, request: Reserve | Answer, on_start: Callable[[], None], person: SignedInUser | None
     ) -> Proposal | Res | None:
-        """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty.
+        """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty or requester.
 
         Return the reply, or None if it is not known yet.
         """
-        role = principals.faculty(faculty_id)
+        role = principals.REQUESTER if person and person.is_requester else principals.faculty(faculty_id)
         if (operator := operator_principal(person)) is not None and self._config.logged.format_level >= MOMENTS_LEVEL:
             role = operator  # a term's rules exempt operators, who name a program instead of giving its id
             request = request._replace(by_name=True) if isinstance(request, Reserve) else request

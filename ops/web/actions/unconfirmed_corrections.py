@@ -26,6 +26,7 @@ from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.correction_preview import RejectedRequest
 from projections.rooms.queries.placements import PlacedSection
 
 PATH: Final = "/aulas/corregir"
@@ -76,6 +77,7 @@ class PendingCorrection:
     before: Mapping[SectionKey, PlacedSection]
     sections: Sequence[BookingEffect]
     alternatives: Mapping[SectionKey, Sequence[Room]]
+    rejected_requests: Sequence[RejectedRequest] = ()
     is_sent: bool = False
     result_seq: int | None = None
     ignored_today: bool = False
@@ -109,6 +111,7 @@ class CorrectionPreviews:
             before=old_sections,
             sections=result.effects,
             alternatives=result.alternatives,
+            rejected_requests=result.rejected_requests,
         )
         key = self.pending.store(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)

@@ -21,8 +21,8 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
-from ops.web.rooms.pages.administration import access, log, system_status, term_dates, terms
-from ops.web.rooms.pages.approvals import requester_schedule
+from ops.web.rooms.pages.administration import access, log, system_status, term_dates, term_rules, terms
+from ops.web.rooms.pages.approvals import answers, my_requests, requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
     dismissal,
@@ -51,6 +51,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
     )
     uploads: Uploads[ImportJob] = Uploads()
     previews = CorrectionPreviews(config, follower)
+    booking_routes = booking.build_routes(config, follower, map_builder, commands)
+    answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)
 
     @asynccontextmanager
     async def lifespan(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
@@ -66,7 +68,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
-            *today.build_routes(config, directory, follower, map_builder),
+            *today.build_routes(config, directory, follower, map_builder, answer_results),
+            *answers.build_routes(config, follower, answer_results),
             *tour.build_routes(directory),
             *rooms.build_routes(config, follower, map_builder),
             *week.build_routes(config, follower, map_builder),
@@ -74,8 +77,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *utilization.build_routes(follower, map_builder),
             *requests.build_routes(follower, map_builder),
             *new_request.build_routes(config, follower, map_builder, commands),
-            *booking.build_routes(config, follower, map_builder, commands),
-            *request_page.build_routes(follower),
+            *booking_routes,
+            *request_page.build_routes(follower, map_builder),
             *offers.build_routes(follower, commands),
             *meeting_changes.build_routes(follower, map_builder, previews),
             *imports.build_routes(config, directory, follower, map_builder, uploads),
@@ -86,6 +89,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *dismissal.build_routes(follower, commands),
             *import_undo.build_routes(config, follower, commands),
             *term_dates.build_routes(follower, map_builder, commands),
+            *term_rules.build_routes(follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
             *file_downloads.build_routes(config, follower, FileStore(directory)),
             *example_files.build_routes(config),
@@ -105,10 +109,14 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry("/sistema", "system.title", is_for=is_operator_or_auditor),
         ],
         requester_routes=[
-            *requester_schedule.build_routes(follower.history, map_builder),
+            *requester_schedule.build_routes(config, follower.history, map_builder),
+            *booking_routes,
+            *my_requests.build_routes(follower, commands),
         ],
         requester_navigation=[
             NavigationEntry("/aulas", "rooms.title"),
+            NavigationEntry(BOOKING_PATH, "my_requests.ask"),
+            NavigationEntry("/solicitudes", "my_requests.title"),
         ],
         running=lifespan,
         freshness=lambda: _follower_freshness(follower),

@@ -133,11 +133,14 @@ function replace(fresh) {
   }
 }
 
-/** Give `region` the content of `next`. Elements with an id keep their focus, and folded sections stay open. */
+/** Give `region` the content of `next`. Elements with an id keep their focus, folded sections stay open, and
+ * fields with data-keep keep what the user entered. */
 export function replaceContent(region, next) {
   const focused = region.contains(document.activeElement) ? document.activeElement.id : "";
   const unfolded = [...region.querySelectorAll("details[id][open]")].map((section) => section.id);
+  const kept = [...region.querySelectorAll("input[id][data-keep]")];
   region.replaceChildren(...next.childNodes);
+  for (const field of kept) document.getElementById(field.id)?.replaceWith(field);
   for (const id of unfolded) document.getElementById(id)?.setAttribute("open", "");
   if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
 }

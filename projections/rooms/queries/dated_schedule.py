@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import cache, cached_property, lru_cache, partial
 from itertools import chain, pairwise
@@ -17,6 +17,7 @@ from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
@@ -41,6 +42,7 @@ class MeetingChange(NamedTuple):
     rooms: tuple[str, ...] = ()
 
 
+@added_fields("owner")
 class ScheduledMeeting(NamedTuple):
     """A meeting on one date, with times in minutes since midnight.
 
@@ -57,6 +59,7 @@ class ScheduledMeeting(NamedTuple):
     requirements: Requirements
     is_held: bool = False
     change: MeetingChange | None = None
+    owner: str = ""
 
     @property
     def name(self) -> str:
@@ -94,16 +97,24 @@ class DatedSchedule:
     """The schedule of a term's rooms, including their use by other terms. Create a new one after more events.
 
     In a term without dates, a date stands for its weekday in any week. The cost of a question depends only on the
-    requests that it concerns, so a page pays for the rooms that it shows.
+    requests that it concerns, so a page pays for the rooms that it shows. The `hidden_terms` are left out.
     """
 
     def __init__(
-        self, history: RequestHistory, term: str, catalog: Catalog, calendar: TermCalendar | None, today: date
+        self,
+        history: RequestHistory,
+        term: str,
+        catalog: Catalog,
+        calendar: TermCalendar | None,
+        today: date,
+        hidden_terms: Collection[str] = (),
     ) -> None:
         self.term, self.catalog, self.calendar = term, catalog, calendar
         self._history, self._today = history, today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
-        self._schedules_by_term = {name: _TermSchedule(history, name) for name in history.terms}
+        self._schedules_by_term = {
+            name: _TermSchedule(history, name) for name in history.terms if name not in hidden_terms
+        }
         self._terms_by_day: dict[date, list[_TermSchedule]] = {}
 
     def covers(self, day: date) -> bool:
@@ -144,7 +155,9 @@ class DatedSchedule:
             names = [self.term] if self.term in self._schedules_by_term and self.covers(day) else []
             if self.calendar is not None:
                 names += terms_on(self._history, day, self.term, with_closed=day < self._today)
-            self._terms_by_day[day] = [self._schedules_by_term[name] for name in dict.fromkeys(names)]
+            self._terms_by_day[day] = [
+                self._schedules_by_term[name] for name in dict.fromkeys(names) if name in self._schedules_by_term
+            ]
         return self._terms_by_day[day]
 
 
@@ -212,6 +225,7 @@ class _TermSchedule:
             faculty=booking.faculty,
             requirements=booking.requirements,
             is_held=not booking.answered_seq,
+            owner=booking.owner,
         )
 
     def _unplaced_meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:

@@ -169,12 +169,14 @@ class RequestQuery:
         limit: int = 50,
         text: str | None = None,
         today: date | None = None,
+        among: Iterable[Booking] | None = None,
     ) -> Sequence[RequestLifecycle]:
         """Return up to `limit` matching requests, newest first.
 
         program   a substring of the registered, displayed or a cross-listed name, ignoring case and accents
         text      the same, or a substring of any detail
         before    only requests with a smaller number
+        among     only these bookings
         """
         wanted_name, wanted_text = fold_for_search(program or ""), fold_for_search(text or "")
 
@@ -186,8 +188,16 @@ class RequestQuery:
                 return False
             return not wanted_text or contains_text(wanted_text, programs, booking.requirements)
 
-        bookings = islice(self._history.search(matches, term, results, before), limit)
-        return [self._build_lifecycle(booking, today) for booking in bookings]
+        def is_in_scope(booking: Booking) -> bool:
+            has_result = results is None or booking.reported_state in results
+            return has_result and term in (None, booking.term.name) and (before is None or booking.number < before)
+
+        if among is None:
+            bookings = self._history.search(matches, term, results, before)
+        else:
+            newest_first = sorted(filter(is_in_scope, among), key=lambda booking: -booking.number)
+            bookings = filter(matches, newest_first)
+        return [self._build_lifecycle(booking, today) for booking in islice(bookings, limit)]
 
     def _build_lifecycle(self, booking: Booking, today: date | None) -> RequestLifecycle:
         parameters, names, state = booking.parameters, booking.term.catalog.names, booking.state

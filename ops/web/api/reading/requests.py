@@ -24,6 +24,8 @@ from ops.web.api.reading.common_parameters import (
 )
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.domain.term_rules import DECLINED
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.requests import RequestLifecycle
 
@@ -36,6 +38,7 @@ class RequestFilters(Input):
     program: Annotated[Name, Meta(description="Any part of a program's or section's name.")] | None = None
     text: Annotated[Name, Meta(description="Any part of a name or of a detail.")] | None = None
     result: Result | None = None
+    pending: Annotated[bool, Meta(description="Only the requests that wait for a coordinator's answer.")] = False
     before: Annotated[Position, Meta(description="Only requests with a smaller `seq`.")] | None = None
     limit: Limit = LIMIT_DEFAULT
 
@@ -64,6 +67,11 @@ class RequestRow(Struct, omit_defaults=True):
     name: Annotated[str | None, Meta(description="The displayed name, if it was changed.")] = None
     person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
     display_name: DisplayName = ""
+    owner: Annotated[str | None, Meta(description="The requester. Then `held` means pending approval.")] = None
+    deadline: Annotated[
+        Annotated[datetime, Meta(tz=True)] | None, Meta(description="When a pending request expires.")
+    ] = None
+    rejection: Annotated[str | None, Meta(description="Why a requester's request was rejected.")] = None
 
 
 class RequestPage(Struct):
@@ -73,8 +81,12 @@ class RequestPage(Struct):
 
 
 async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
-    """List requests and their current results, newest first."""
+    """List requests and their current results, newest first.
+
+    A requester gets only their own, without details.
+    """
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
+    is_requester = call.person.is_requester
     search = api.follower.requests.search
     if faculty is not None and faculty not in (*api.history.faculties, *api.config.faculty_names()):
         raise not_found_error("faculty", faculty)
@@ -87,17 +99,25 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
         limit=limit + 1,
         text=parameters.text,
         today=today(),
+        among=_candidates(call, only_pending=parameters.pending),
     )
-    if not matches and parameters.program and not search(program=parameters.program, limit=1):
+    if not matches and not is_requester and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found_error("program", parameters.program)
     next_url = next_page_url(call, before=matches[limit - 1].number) if len(matches) > limit else None
-    return RequestPage(
-        api.history.seq, next_url, [_request_row(api.history, lifecycle) for lifecycle in matches[:limit]]
-    )
+    rows = [_request_row(api.history, lifecycle, with_details=not is_requester) for lifecycle in matches[:limit]]
+    return RequestPage(api.history.seq, next_url, rows)
 
 
-def _request_row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
-    requirements = request.fit or ANY
+def _candidates(call: Call, *, only_pending: bool) -> list[Booking] | None:
+    """Return the bookings to which a search is limited, or None for all."""
+    if not call.person.is_requester:
+        return call.api.history.pending_requests() if only_pending else None
+    own = call.api.history.bookings_of_owner(call.person.owner)
+    return [booking for booking in own if booking.is_pending_request or not only_pending]
+
+
+def _request_row(history: RequestHistory, request: RequestLifecycle, *, with_details: bool) -> RequestRow:
+    requirements, booking = request.fit or ANY, history.booking_by_number(request.number)
     return RequestRow(
         request.number,
         request.transaction_id,
@@ -116,11 +136,21 @@ def _request_row(history: RequestHistory, request: RequestLifecycle) -> RequestR
         until=requirements.last or None,
         dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None,
-        details=dict(requirements.details) or None,
+        details=dict(requirements.details) or None if with_details else None,
         name=requirements.name or None,
         person=history.person(request.number),
         display_name=request.display_label,
+        owner=booking.owner or None,
+        deadline=utc_datetime(booking.deadline_us) if booking.is_pending_request else None,
+        rejection=_rejection_text(booking),
     )
 
 
-ENDPOINTS: Final = (Endpoint("GET", "/requests", list_requests, errors=(404,)),)
+def _rejection_text(booking: Booking) -> str | None:
+    """Return a coordinator's reason, or else the cause. A closure's reason is not meant for requesters."""
+    if booking.rejection is None:
+        return None
+    return booking.rejection.reason if booking.rejection.cause == DECLINED else booking.rejection.cause
+
+
+ENDPOINTS: Final = (Endpoint("GET", "/requests", list_requests, errors=(404,), allows_requesters=True),)

@@ -22,11 +22,11 @@ from ops.terminal.time_zone import today
 from ops.web.actions.commands import operator_principal
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, invalid_field_error
+from ops.web.api.problems import ApiError, forbidden_error, invalid_field_error
 from ops.web.api.writing.fields import validate_name
 from ops.web.api.writing.previews import preview_command
 from ops.web.api.writing.replies import Receipt, plain_reason, require_result, to_api_receipt, wait_until_readable
-from ops.web.api.writing.requests import RequestPath, RequestResult, faculty_id_from_path
+from ops.web.api.writing.requests import RequestPath, RequestResult, faculty_id_from_path, require_own_booking
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
 from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
 from projections.rooms.domain.effects import BookingState
@@ -53,10 +53,16 @@ class ReleaseResult(RequestResult, kw_only=True):
 async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseResult:
     """Release the rooms of an accepted request, or cancel its meetings on some dates.
 
-    Needs an operator or `faculty:F`. In a running term, meetings before today keep their rooms.
+    Needs an operator, `faculty:F` or the booking's owner. In a running term, meetings before today keep their rooms.
     """
     api, faculty_id, transaction_id = call.api, faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
-    principal = _authorize_release(call, faculty_id, parameters.reason)
+    if call.person.is_requester:
+        require_own_booking(call, faculty_id, transaction_id)
+        if parameters.dry_run:
+            raise forbidden_error("a requester's token may not preview changes")
+        principal, actor = principals.REQUESTER, principals.faculty(faculty_id)
+    else:
+        principal = actor = _authorize_release(call, faculty_id, parameters.reason)
     reason = "" if parameters.reason is None else validate_name("reason", parameters.reason)
     scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
     term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
@@ -64,7 +70,7 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         if not _is_released(api.history, faculty_id, transaction_id):
             raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
         scope = CorrectionScope()  # the servers repeat the reply to the first release
-    base = CorrectPlacements(str(uuid4()), term, str(principal), reason)
+    base = CorrectPlacements(str(uuid4()), term, str(actor), reason)
     try:
         command = build_release_command(base, (faculty_id, transaction_id), booking, scope)
     except InvalidCorrection as error:

@@ -1,4 +1,4 @@
-"""Request rooms, and answer a hold."""
+"""Request rooms."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.new_requests import apply_date_range, booked_times
+from ops.services.room_requests import build_room_request
 from ops.services.server_requests import build_hold_request
 from ops.services.submit import ignored_requirements_warning
 from ops.services.term_dates import find_term_calendar
@@ -48,12 +49,14 @@ from ops.web.api.writing.replies import (
     to_api_receipt,
     wait_until_readable,
 )
-from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
+from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, RULE_VIOLATION, Proposal, Reserve
+from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.requirements import Requirements, dated_span_text
+from projections.rooms.domain.requirements import ANY, Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.history import store
+from projections.rooms.history.booking import Booking
 
 _Count = Annotated[int, Meta(ge=0, le=ROOMS_PER_REQUEST_MAX)]
 _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "HELD"]
@@ -65,7 +68,7 @@ class RequestPath(Input):
 
 
 class RoomRequest(Input):
-    program: Name
+    program: Annotated[Name, Meta(description="The program's name or, for a requester, the title.")]
     classrooms: _Count = 1
     labs: _Count = 0
     term: Name | None = None
@@ -85,10 +88,7 @@ class RoomRequest(Input):
     details: Details = msgspec.field(default_factory=dict)
     group: Annotated[Name | None, Meta(description="The section.")] = None
     hold: Annotated[bool, Meta(description="Only hold the rooms, for five minutes or until you answer.")] = False
-
-
-class HoldAnswer(Input):
-    accept: bool
+    room: Annotated[Name | None, Meta(description="Exactly this room. A requester must name one.")] = None
 
 
 class RequestResult(msgspec.Struct):
@@ -103,15 +103,18 @@ class RequestResult(msgspec.Struct):
     meetings: Annotated[
         list[str] | None, Meta(description="Each booked meeting, such as `2026-10-14 10:00-12:00`.")
     ] = None
+    owner: Annotated[str | None, Meta(description="The requester. Then `HELD` means pending approval.")] = None
 
 
 async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) -> RequestResult:
     """Request rooms.
 
-    Needs `program:F/*` or, with `hold`, `faculty:F`. A denial is a result, not an error.
+    Needs `program:F/*` or, with `hold`, `faculty:F`. A denial is a result, not an error. A requester names a `room`
+    and its meeting times, and gets `HELD` until a coordinator answers, unless the room needs no approval.
     """
     api, faculty_id = call.api, faculty_id_from_path(call.api, parameters)
-    call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
+    if not call.person.is_requester:
+        call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
     transaction_id = validate_name("id", parameters.id)
     if not body.classrooms and not body.labs:
         raise invalid_field_error("classrooms", "request at least one classroom or lab")
@@ -125,6 +128,12 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         partial=body.partial,
         fit=_parse_requirements(body, _term_calendar(api, term)),
     )
+    if body.room is not None or call.person.is_requester:
+        room = _require_single_room(api, term, body)
+        if call.person.is_requester:
+            return await _ask_for_room(call, faculty_id, request, room)
+        labs = int(room.kind == LAB)
+        request = request._replace(classrooms=1 - labs, labs=labs, planned=room.id, planned_only=True)
     if body.hold:
         return await _hold_rooms(call, faculty_id, request)
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
@@ -133,28 +142,49 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     response = require_result(await api.commands.send_room_request(faculty_id, request, record, call.person))
     if response.status == ACCEPTED:
         response = response._replace(reason=ignored_requirements_warning(request, response))
-    return await _build_request_result(api, faculty_id, response)
-
-
-async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> RequestResult:
-    """Accept or reject held rooms.
-
-    Needs `faculty:F`. The first answer counts; later ones return its result.
-    """
-    faculty_id, transaction_id = faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
-    call.require_principal(principals.faculty(faculty_id))
-    record = partial(call.record_in_audit_trail, "answered a proposal", transaction=transaction_id, accept=body.accept)
-    response = require_result(
-        await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record, call.person)
-    )
-    assert isinstance(response, Res), "an answer ends a proposal"
-    return await _build_request_result(call.api, faculty_id, response)
+    return await build_request_result(api, faculty_id, response)
 
 
 def faculty_id_from_path(api: ApiContext, parameters: RequestPath) -> int:
     if parameters.f not in api.config.faculty_names():
         raise not_found_error("faculty", parameters.f)
     return parameters.f
+
+
+def find_owned_booking(api: ApiContext, faculty_id: int, transaction_id: str) -> Booking | None:
+    """Return the latest booking with this id, if a requester asked for it."""
+    bookings = api.history.bookings_with_id(transaction_id, faculty_id)
+    return bookings[-1] if bookings and bookings[-1].owner else None
+
+
+def require_own_booking(call: Call, faculty_id: int, transaction_id: str) -> None:
+    """Raise a 404 unless the calling requester owns the booking."""
+    booking = find_owned_booking(call.api, faculty_id, transaction_id)
+    if booking is None or booking.owner != call.person.owner:
+        raise not_found_error("request", transaction_id)
+
+
+def _require_single_room(api: ApiContext, term: str, body: RoomRequest) -> Room:
+    if body.room is None:
+        raise invalid_field_error("room", "a requester must name a room")
+    if body.classrooms + body.labs != 1 or body.partial or body.hold:
+        raise invalid_field_error("room", "cannot be combined with several rooms, partial or hold")
+    for room in api.room_maps.catalog(term).current_rooms:
+        if room.id == normalize_nfc(body.room):
+            return room
+    raise not_found_error("room", body.room)
+
+
+async def _ask_for_room(call: Call, faculty_id: int, request: ProgramRequest, room: Room) -> RequestResult:
+    assert request.term is not None and request.transaction_id is not None
+    if call.api.history.rules(request.term) is None:  # its servers may be too old to know requesters
+        raise ApiError(409, "the term does not accept requests; ask an operator to set its rules", code=RULE_VIOLATION)
+    reserve = build_room_request(
+        call.api.config, faculty_id, request.term, room, request.program, request.fit or ANY, request.transaction_id
+    )
+    result = await _send_reserve(call, request, reserve, "asked for rooms")
+    result.owner = call.person.owner
+    return result
 
 
 def _term_calendar(api: ApiContext, term: str) -> TermCalendar | None:
@@ -213,12 +243,16 @@ async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> R
         detail = f"{request.program} has never asked for rooms; send its first request without hold"
         raise ApiError(409, detail, field="hold")
     reserve = build_hold_request(api.config, faculty_id, program_id, request)
-    record = partial(
-        call.record_in_audit_trail, "had rooms held", faculty=faculty_id, transaction=reserve.transaction_id
-    )
+    return await _send_reserve(call, request, reserve, "had rooms held")
+
+
+async def _send_reserve(call: Call, request: ProgramRequest, reserve: Reserve, act: str) -> RequestResult:
+    """Send a request whose proposal, if it gets one, waits for a person's answer."""
+    api, faculty_id = call.api, reserve.faculty_id
+    record = partial(call.record_in_audit_trail, act, faculty=faculty_id, transaction=reserve.transaction_id)
     reply = await api.commands.decide(faculty_id, reserve, record, call.person)
     if not isinstance(reply, Proposal):
-        return await _build_request_result(api, faculty_id, require_result(reply))
+        return await build_request_result(api, faculty_id, require_result(reply))
     if await wait_for_request_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_yet_readable_error()
     rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc_datetime(reply.deadline_us)
@@ -234,7 +268,7 @@ async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> R
     return _add_dates_to_result(result, booked_times(reply.fit, _term_calendar(api, reserve.term)))
 
 
-async def _build_request_result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
+async def build_request_result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
     await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
     lifecycles = [
         lifecycle

@@ -23,6 +23,7 @@ from ops.web.actions.commands import operator_principal
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.overviews import OverviewCache
 from ops.web.rooms.pages.administration.first_steps import first_steps
+from ops.web.rooms.pages.approvals.answers import ResultStore, pending_requests_context
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
@@ -42,7 +43,11 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 
 
 def build_routes(
-    config: ClusterConfig, directory: Path, follower: LogFollower, map_builder: RoomMapBuilder
+    config: ClusterConfig,
+    directory: Path,
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    answer_results: ResultStore,
 ) -> Sequence[BaseRoute]:
     """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
@@ -97,6 +102,8 @@ def build_routes(
             may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
             is_operator=operator_principal(person) is not None,
             steps=first_steps(person, history, map_builder, overview.term),
+            rules=history.rules(overview.term),
+            **pending_requests_context(request, history, answer_results),
             tour_links=tour_links(directory, person, overview),
             tour_list_url=LIST_PATH,
         )

@@ -7,16 +7,21 @@ from datetime import date, timedelta
 from typing import Final
 
 from es.name_validation import clean_text, find_name_error
+from nodes.config.cluster import ClusterConfig
 from nodes.imports.tables.cells import split_labels
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.services.new_requests import apply_date_range, validate_details
+from ops.services.room_requests import build_room_request
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words
 from ops.text.meeting_times import join_with_and, time_range_in_words
+from ops.text.refusals import violation_in_words
 from ops.text.translations import Translations
+from ops.web.rooms.views.booking_limits import BookingLimits
 from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, parse_date_in_term, parse_time_range
 from ops.web.rooms.views.links import format_time_input
 from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
+from projections.rooms.commands import Reserve
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Room
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
@@ -25,6 +30,7 @@ from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
@@ -44,16 +50,23 @@ _SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
 class BookingForm:
     """The booking that the form's values describe, in a term with dates.
 
-    - `errors`: a message for each invalid field, and under `aula` if the chosen room cannot be booked
+    - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
+      `reglas` if the booking breaks a rule of the term
     - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
     """
 
     def __init__(
-        self, values: Mapping[str, str], faculty_id: int, availability: Availability, translate: Translations
+        self,
+        values: Mapping[str, str],
+        faculty_id: int,
+        availability: Availability,
+        limits: BookingLimits,
+        translate: Translations,
     ) -> None:
         assert availability.calendar is not None
         self._form_values, self._faculty_id, self._translate = values, faculty_id, translate
         self._availability, self.calendar = availability, availability.calendar
+        self.limits = limits
         self.errors: dict[str, str] = {}
         self.room = self._chosen_room()
         self.meetings: Sequence[Occurrence] = ()
@@ -71,8 +84,10 @@ class BookingForm:
         hours = resolve_dates(self._requirements, self.calendar).times
         times = requested_times(self.calendar, hours)
         self.meetings = self.calendar.occurrences(times)
-        self.free_rooms = self._rooms_free_during(times)
-        if self.room is not None and self.room not in self.free_rooms:
+        self.free_rooms = limits.allowed_rooms(self._rooms_free_during(times), self._requirements, self.calendar)
+        if violation := limits.find_violation(self._requirements, self.calendar, self.room):
+            self.errors["reglas"] = violation_in_words(*violation, translate)
+        elif self.room is not None and self.room not in self.free_rooms:
             problems = room_problems(availability, self.room, times, self._requirements, faculty_id, translate)
             self.errors["aula"] = " ".join(problems)
 
@@ -93,6 +108,12 @@ class BookingForm:
             planned=self.room.id,
             planned_only=True,
         )
+
+    def room_request(self, config: ClusterConfig, term: str) -> Reserve:
+        """Return a requester's request for the chosen room. The form must have no errors."""
+        assert self.room is not None
+        title, transaction_id = clean_text(self._form_values["titulo"]), self._form_values["id"]
+        return build_room_request(config, self._faculty_id, term, self.room, title, self._requirements, transaction_id)
 
     def when_in_words(self) -> str:
         if len(self.meetings) == 1:
@@ -136,7 +157,8 @@ class BookingForm:
         for candidates in (earlier, shorter, later):
             for times in candidates:
                 spans = (span_on_date(meeting.day, *times, self.calendar) for meeting in self.meetings)
-                if self._rooms_free_during(Times.of_spans(spans)):
+                moved = Requirements(dates=tuple((str(meeting.day), *times) for meeting in self.meetings))
+                if self.limits.allowed_rooms(self._rooms_free_during(Times.of_spans(spans)), moved, self.calendar):
                     suggestions.append(("-".join(map(format_time_input, times)), time_range_in_words(*times)))
                     break
         return suggestions
@@ -204,6 +226,32 @@ class BookingForm:
         midnights = {day.weekday() * SLOTS_A_DAY for day in days}
         hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)
         return apply_date_range(Requirements(hours=hours), calendar, first, last)
+
+
+def form_values_of(booking: Booking) -> dict[str, str]:
+    """Return the values of the form that asks for a booking again.
+
+    If the form cannot express its repetition, they describe the first meeting.
+    """
+    calendar, requirements = booking.calendar, booking.requirements
+    values = {
+        "titulo": booking.name,
+        "periodo": booking.term.name,
+        "facultad": str(booking.faculty_id),
+        "aula": booking.term.catalog.ids[booking.placements[0].room],
+        "personas": str(requirements.seats or ""),
+        "necesita": ", ".join(requirements.needs),
+    }
+    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+    if calendar is None or not meetings:
+        return values
+    first, start, end = meetings[0]
+    values |= {"fecha": str(first), "desde": format_time_input(start), "hasta": format_time_input(end)}
+    for repetition in REPETITIONS if len(meetings) > 1 else ():
+        days = _expand_repetition_dates(first, meetings[-1].day, repetition)
+        if list(meetings) == [(day, start, end) for day in days if not calendar.break_on(day)]:
+            return values | {"repetir": repetition, "ultimo": str(meetings[-1].day)}
+    return values
 
 
 def _expand_repetition_dates(first: date, last: date, repetition: str) -> list[date]:

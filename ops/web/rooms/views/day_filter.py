@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from starlette.datastructures import QueryParams
 
 from ops.text.translations import Translations
-from ops.web.rooms.views.schedule_blocks import BOOKING_MINUTES
+from ops.web.rooms.views.schedule_blocks import BOOKING_MINUTES, is_free_during
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.queries.dated_schedule import RoomDay
@@ -42,10 +42,6 @@ class DayFilter(NamedTuple):
 
     def is_free(self, room_day: RoomDay) -> bool:
         return self.free is None or is_free_during(room_day.busy_times(), *self.free)
-
-
-def is_free_during(busy_times: Iterable[tuple[int, int]], first: int, last: int) -> bool:
-    return not any(start < last and first < end for start, end in busy_times)
 
 
 def day_filter(params: QueryParams, translate: Translations) -> DayFilter:

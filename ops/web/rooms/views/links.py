@@ -9,6 +9,7 @@ from urllib.parse import quote_plus
 
 BOOKING_PATH: Final = "/pedir/aula"
 MEETING_PATH: Final = "/reunion"
+RULES_PATH: Final = "/periodos/reglas"
 
 
 def booking_url(

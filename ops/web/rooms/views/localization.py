@@ -19,6 +19,7 @@ from ops.text.refusals import translate_refusal
 from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
+from projections.rooms.commands import DetailedReason
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.booking import Booking
 from projections.rooms.queries.event_log import LogEvent
@@ -53,7 +54,15 @@ def redirect_with_refusal(form_url: str, answer: Res | None, translate: Translat
     query = {"rechazo": ""}
     if answer is not None:
         query = {"rechazo": answer.code or answer.status, "detalle": translate_refusal(answer.reason, translate)}
+        if number := blocking_request(answer):
+            query["solicitada"] = str(number)
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
+
+
+def blocking_request(refusal: Res) -> int | None:
+    """Return the number of the pending request that caused a refusal, if one did."""
+    number = refusal.reason.values.get("request") if isinstance(refusal.reason, DetailedReason) else None
+    return number if isinstance(number, int) else None
 
 
 def refusal_in_words(answer: Res, translate: Translations) -> str:

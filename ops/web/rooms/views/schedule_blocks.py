@@ -16,11 +16,13 @@ from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
-from ops.web.rooms.views.links import booking_url, meeting_url, url_with_query
+from ops.web.rooms.views.booking_limits import BookingLimits
+from ops.web.rooms.views.links import booking_url, meeting_url, request_url, url_with_query
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.queries.dated_schedule import (
     CANCELLED,
     MOVED,
@@ -48,7 +50,8 @@ class Audience(NamedTuple):
     """Who views a schedule, where its links lead, and the template that its pages extend.
 
     A public audience sees names, titles, times and rooms. It gets no other detail, no enrollment, faculty, reason or
-    pending proposal, and no link except to the day and week views.
+    pending proposal, and no link except to the day and week views. A requester is a public audience with an
+    `owner`, who also sees their own requests, and the times of other people's.
     """
 
     day_path: str
@@ -57,12 +60,18 @@ class Audience(NamedTuple):
     layout: str = "base.html"
     may_book: bool = False
     static: str = "/static"
+    role: str = FACULTY_ROLE
+    owner: str = ""
+
+    def owns(self, meeting: ScheduledMeeting) -> bool:
+        return bool(self.owner) and meeting.owner == self.owner
 
 
 class Block(NamedTuple):
     """A range of time in a schedule, in minutes since midnight.
 
-    kind     `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free` or `wanted`
+    kind     `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free`, `wanted` or
+             `unavailable` (under the term's rules)
     note     what a viewer must not miss: a problem, or where the meeting went
     brief    a shorter note, for narrow blocks
     details  further lines, as far as they fit
@@ -88,6 +97,8 @@ class Block(NamedTuple):
         position = position_css_classes(self.start, self.end)
         if self.kind == "free":
             return f"slot gap {position}" if self.label else f"slot {position}"
+        if self.kind == "unavailable":
+            return f"unavailable-time {position}"
         lane = f" lane-{self.lane} lanes-{self.lanes}" if self.lanes > 1 else ""
         return f"entry is-{self.kind} {position}{lane}{' is-match' if self.is_match else ''}"
 
@@ -113,12 +124,16 @@ class BlockBuilder:
     translate: Translations
     now: datetime
     is_open: bool
+    limits: BookingLimits
     people: int = 0
     features: str = ""
     sought: str = ""
 
     def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
-        return [meeting for meeting in meetings if not (meeting.is_held and self.audience.is_public)]
+        return [meeting for meeting in meetings if not self._is_hidden(meeting)]
+
+    def _is_hidden(self, meeting: ScheduledMeeting) -> bool:
+        return meeting.is_held and self.audience.is_public and not self.audience.owns(meeting)
 
     def matches_search(self, meeting: ScheduledMeeting) -> bool:
         """Return whether the searched text occurs in what the audience may know about a meeting."""
@@ -138,9 +153,12 @@ class BlockBuilder:
             for meeting in meetings
         ]
         blocks += [self._closure_block(closure, room) for closure in room_day.closures]
-        busy_times = room_day.busy_times()
-        if wanted is not None and self.can_book(day):
-            label = self.translate("schedule.book")
+        if self.audience.owner:
+            blocks += map(self._unnamed_request_block, filter(self._is_hidden, room_day.meetings))
+        unbookable_times = sorted(self.limits.unbookable_times(room, day))
+        busy_times = sorted([*room_day.busy_times(), *unbookable_times])
+        if wanted is not None and self.can_book(day) and is_free_during(busy_times, *wanted):
+            label = self.translate("schedule.ask" if self.audience.owner else "schedule.book")
             blocks.append(
                 Block("wanted", *wanted, time_range_in_words(*wanted), label, self.booking_form_url(room, day, *wanted))
             )
@@ -148,6 +166,9 @@ class BlockBuilder:
         if self.can_book(day):
             for start, end in _free_intervals(busy_times, hours):
                 blocks += self._free_slot_blocks(room, day, start, end)
+            bookable_times = list(_free_intervals(unbookable_times, hours))
+            for start, end in _free_intervals(bookable_times, hours):
+                blocks.append(Block("unavailable", start, end, time_range_in_words(start, end)))
         return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
 
     def build_course_day_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
@@ -200,7 +221,8 @@ class BlockBuilder:
 
     def can_book(self, day: date) -> bool:
         is_past = self.schedule.calendar is not None and day < self.now.date()
-        return self.is_open and self.audience.may_book and self.schedule.covers(day) and not is_past
+        may_book = self.audience.may_book and self.limits.is_term_open
+        return self.is_open and may_book and self.schedule.covers(day) and not is_past
 
     def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:
         term = self.schedule.term
@@ -216,7 +238,7 @@ class BlockBuilder:
         if meeting.room is None:
             return "problem", translate("schedule.no_room")
         if meeting.is_held:
-            return "held", translate("schedule.held")
+            return "held", translate("schedule.requested" if meeting.owner else "schedule.held")
         if not self.audience.is_public and self.schedule.calendar is not None and rivals:
             return "problem", translate("schedule.conflict", names=", ".join(rivals))
         if not self.audience.is_public and meeting.is_over_capacity:
@@ -252,6 +274,8 @@ class BlockBuilder:
         return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
 
     def _meeting_url(self, meeting: ScheduledMeeting) -> str:
+        if self.audience.is_public and meeting.owner:  # it belongs to no course that has a week of its own
+            return request_url(meeting.request) if self.audience.owns(meeting) else ""
         if self.audience.is_public:
             return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
         room, change = meeting.room.id if meeting.room else "", meeting.change
@@ -260,6 +284,10 @@ class BlockBuilder:
         if meeting.is_held or self.schedule.calendar is None:
             return url_with_query(f"/solicitudes/{meeting.request}", {"aula": room})
         return meeting_url(meeting.request, meeting.day, meeting.start, room)
+
+    def _unnamed_request_block(self, meeting: ScheduledMeeting) -> Block:
+        times = self._format_time_range(meeting.start, meeting.end)
+        return Block("held", meeting.start, meeting.end, times, self.translate("schedule.requested"))
 
     def _closure_block(self, part: ScheduledClosure, room: Room) -> Block:
         closure, url = part.closure, ""
@@ -301,6 +329,10 @@ def current_time_css_classes(now: datetime, day: date, hours: range) -> str:
     """Return the CSS classes that place the line for the current time, or "" if the schedule does not include it."""
     minutes = 60 * now.hour + now.minute // SLOT_MINUTES * SLOT_MINUTES
     return position_css_classes(minutes, minutes) if day == now.date() and now.hour in hours else ""
+
+
+def is_free_during(busy_times: Iterable[tuple[int, int]], first: int, last: int) -> bool:
+    return not any(start < last and first < end for start, end in busy_times)
 
 
 def _free_intervals(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple[int, int]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import date, timedelta
 from typing import NamedTuple
 
@@ -10,6 +11,7 @@ from starlette.requests import Request
 
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
+from ops.web.rooms.views.booking_limits import BookingLimits, terms_being_prepared
 from ops.web.rooms.views.links import url_with_query
 from ops.web.rooms.views.schedule_blocks import Audience, BlockBuilder
 from ops.web.rooms.views.week_grid import grid_extent_for
@@ -79,7 +81,8 @@ def schedule_context(
     """
     translate, now = translations_for(request), time_zone.now()
     day = requested_day(request)
-    term = requested_term(request, history, map_builder, day)
+    hidden_terms = terms_being_prepared(history) if audience.is_public else set()
+    term = requested_term(request, history, map_builder, day, hidden_terms)
     calendar = map_builder.calendar(term)
     if day is None:
         day = nearest_day(calendar, now.date())
@@ -87,26 +90,46 @@ def schedule_context(
             day += timedelta((weekday - day.weekday()) % 7)
             if calendar is not None and day > calendar.last:
                 day -= timedelta(weeks=1)
-    schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date())
+    schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date(), hidden_terms)
     is_open = term not in history.terms or history.terms[term].closed_seq is None
-    builder = BlockBuilder(schedule, audience, translate, now, is_open)
+    limits = BookingLimits(history.rules(term), audience.role, now)
+    builder = BlockBuilder(schedule, audience, translate, now, is_open, limits)
     is_implied = term == map_builder.terms_for_date(day)[0] == map_builder.terms_for_date(now.date())[0]
-    return ScheduleContext(day, builder, grid_extent_for(map_builder.grid_extent(term)), "" if is_implied else term)
+    extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), limits)
+    return ScheduleContext(day, builder, extent, "" if is_implied else term)
+
+
+def _fit_to_opening_hours(extent: TimetableExtent, limits: BookingLimits) -> TimetableExtent:
+    """Return the extent of a term's opening hours, if it has any. Pages extend it to the meetings that they show."""
+    if limits.rules is None or not limits.rules.hours:
+        return extent
+    open_days = [weekday for weekday in range(7) if limits.opening_times(weekday)]
+    minutes = [minute for weekday in open_days for times in limits.opening_times(weekday) for minute in times]
+    return extent._replace(start=min(minutes), end=max(minutes), days=open_days[-1] + 1)
 
 
 def requested_term(
-    request: Request, history: RequestHistory, map_builder: RoomMapBuilder, day: date | None = None
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    day: date | None = None,
+    hidden_terms: Collection[str] = (),
 ) -> str:
     """Return the term in the query string, unless only another one contains `day`; by default, the current term."""
     term = request.query_params.get("periodo")
     if not term:
-        return map_builder.terms_for_date(day or time_zone.today())[0]
-    if term not in map_builder.terms():
+        candidates = [*map_builder.terms_for_date(day or time_zone.today()), map_builder.default_term]
+        for candidate in (*candidates, *reversed(history.terms)):
+            if candidate not in hidden_terms:
+                return candidate
+        raise HTTPException(404, translations_for(request)("schedule.not_published"))
+    if term not in map_builder.terms() or term in hidden_terms:
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     calendar = map_builder.calendar(term)
     if day is None or calendar is None or day in calendar:
         return term
-    return next(iter(terms_on(history, day, map_builder.default_term, with_closed=True)), term)
+    others = terms_on(history, day, map_builder.default_term, with_closed=True)
+    return next((other for other in others if other not in hidden_terms), term)
 
 
 def requested_day(request: Request) -> date | None:

@@ -158,7 +158,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
     def similar_account(people: UserSessions, name: str) -> str | None:
         grants = people.grants.list_valid_grants()
         accounts = [grant.name for grant in grants if principals.REQUESTER in grant.keys]
-        return find_similar_account(name, accounts)
+        return find_similar_account(name, [*accounts, *history.owners])
 
     def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:

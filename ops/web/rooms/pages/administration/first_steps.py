@@ -1,4 +1,4 @@
-"""The steps that prepare a term: its rooms, its dates and its courses."""
+"""The steps that prepare a term: its rooms, its dates, its courses and, if wanted, its rules."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from ops.web.actions.commands import operator_principal
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.views.links import url_with_query
+from ops.web.rooms.views.links import RULES_PATH, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
@@ -38,7 +38,10 @@ def first_steps(
         Step("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
         Step("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
     ]
-    return () if all(step.is_done for step in steps) else steps
+    if all(step.is_done for step in steps):
+        return ()
+    # A term works without rules, so this step alone does not keep the list on the page.
+    return [*steps, Step("rules", url_with_query(RULES_PATH, query), history.rules(term) is not None)]
 
 
 def has_courses(history: RequestHistory, term: str) -> bool:

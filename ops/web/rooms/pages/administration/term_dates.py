@@ -26,6 +26,7 @@ from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.rooms.views.links import BOOKING_PATH, url_with_query
+from ops.web.rooms.views.localization import blocking_request
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -52,7 +53,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         return term
 
     async def show_dates_form(
-        request: Request, error: str | None = None, form_values: FormData | None = None
+        request: Request, error: str | None = None, form_values: FormData | None = None, blocking: int | None = None
     ) -> Response:
         term, translate = require_editable_term(request), translations_for(request)
         calendar = map_builder.calendar(term)
@@ -72,6 +73,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             calendar=calendar,
             breaks=breaks,
             error=error,
+            blocking=blocking,
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
             effects=effects,
@@ -101,9 +103,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
             refusal = translate_refusal(answer.reason, translate) or translate.table("refused").get(answer.code or "")
-            return await show_dates_form(
-                request, refusal or translate("refused.other", code=answer.code or answer.status), form
-            )
+            refusal = refusal or translate("refused.other", code=answer.code or answer.status)
+            return await show_dates_form(request, refusal, form, blocking_request(answer))
         if booking_url := _booking_url(request):
             return RedirectResponse(booking_url, 303)
         event = {"evento": answer.receipt.seq} if answer.receipt else {}

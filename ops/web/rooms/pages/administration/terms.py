@@ -95,6 +95,7 @@ def build_routes(
             terms=term_rows,
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             usual=map_builder.default_term,
+            rules_of=follower.history.rules,
             choices=[row.name for row in term_rows if row.state != "closed"]
             if follower.history.directory.is_active
             else [],

@@ -1,4 +1,4 @@
-"""/pedir/aula: the short form that books one chosen room for a date."""
+"""/pedir/aula: the short form that books one chosen room for a date, or with which a requester asks for it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire.schema import UNKNOWN
+from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.terminal.time_zone import now, today
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
@@ -24,21 +24,25 @@ from ops.web.rooms.pages.administration import term_dates
 from ops.web.rooms.pages.administration.first_steps import has_courses
 from ops.web.rooms.pages.bookings import new_request
 from ops.web.rooms.views.booking_form import FIELDS, REPETITIONS, BookingForm
+from ops.web.rooms.views.booking_limits import BookingLimits
 from ops.web.rooms.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
-from ops.web.rooms.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, url_with_query
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, is_requester
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import ACCEPTED, NOT_FREE
+from projections.rooms.commands import ACCEPTED, NOT_FREE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.overview import nearest_day
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
+_SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
 
 
 def build_routes(
@@ -47,17 +51,43 @@ def build_routes(
     """Return the routes of the booking form. Every POST redirects, so reloading or going back sends nothing."""
     history = follower.history
 
-    def select_term(values: Mapping[str, str]) -> str:
+    def select_term(request: Request, values: Mapping[str, str]) -> str:
         """Return the stated term, unless it lacks the date and another open term has it."""
         day, stated = parse_date_or_none(values["fecha"]), values["periodo"]
         candidates = [stated] if stated in map_builder.terms() else []
-        if candidates and (day is None or map_builder.calendar(stated) is None):
-            return stated
         candidates += map_builder.terms_for_date(day or today())
+        if is_requester(request):
+            candidates = [term for term in (*candidates, *history.terms) if takes_requests(request, term)]
+        if not candidates:
+            raise HTTPException(404, translations_for(request)("my_requests.no_term"))
+        if candidates[0] == stated and map_builder.calendar(stated) is None:
+            return stated
         for term in candidates:
             if day is not None and (calendar := map_builder.calendar(term)) is not None and day in calendar:
                 return term
         return candidates[0]
+
+    def limits_for(request: Request, term: str) -> BookingLimits:
+        person = current_user(request)
+        assert person is not None, "this page requires a session"
+        return BookingLimits(history.rules(term), person.role, now())
+
+    def takes_requests(request: Request, term: str) -> bool:
+        calendar = map_builder.calendar(term)
+        if calendar is None or calendar.last < today() or not limits_for(request, term).is_term_open:
+            return False
+        return history.terms[term].closed_seq is None
+
+    def faculties_for(request: Request) -> dict[int, str]:
+        if is_requester(request):
+            return ordered_faculties(config.faculty_names(), history)
+        return new_request.bookable_faculties(current_user(request), config, history)
+
+    def earlier_submission(request: Request, transaction_id: str) -> Booking | None:
+        """Return the booking that this form has made already. A requester learns only about their own."""
+        person = current_user(request)
+        owner = person.owner if person else ""
+        return next((each for each in history.bookings_with_id(transaction_id) if owner in ("", each.owner)), None)
 
     def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
         """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
@@ -84,11 +114,11 @@ def build_routes(
     async def show_form(request: Request) -> Response:
         params, translate = request.query_params, translations_for(request)
         values = _read_form_values(params)
-        term = select_term(values)
+        term, person = select_term(request, values), current_user(request)
         calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
-        faculties = new_request.bookable_faculties(current_user(request), config, history)
+        faculties, limits = faculties_for(request), limits_for(request, term)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
-        is_by_week = not params and map_builder.has_only_all_week_requests(term)
+        is_by_week = not params and not limits.is_for_requester and map_builder.has_only_all_week_requests(term)
         if is_closed or is_by_week or not faculties:
             return RedirectResponse(
                 _room_count_form_url(values, term if params else "", map_builder.catalog(term)), 303
@@ -97,17 +127,19 @@ def build_routes(
             return ask_for_dates(request, values, term)
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
-            return _redirect(BOOKING_PATH, _fill_default_times(values, calendar) | {"id": str(uuid4())})
+            if person and person.owner and (own := history.bookings_of_owner(person.owner)):
+                values["facultad"] = values["facultad"] or str(own[-1].faculty_id)
+            return _redirect(BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())})
         if suggested := params.get("sugerida"):
             start, _, end = suggested.partition("-")
             return _redirect(BOOKING_PATH, values | {"desde": start, "hasta": end})
         availability = map_builder.availability(term)
         faculty_id = _selected_faculty(values, list(faculties), availability.catalog)
-        booking = BookingForm(values, faculty_id, availability, translate)
+        booking = BookingForm(values, faculty_id, availability, limits, translate)
         errors = {
             name: message
             for name, message in booking.errors.items()
-            if "revisar" in params or values[name] or name not in _CHOSEN_LAST
+            if "revisar" in params or name not in _CHOSEN_LAST or values[name]
         }
         refusals, until = translate.table("ask.refused"), booking.free_until()
         return render_template(
@@ -119,6 +151,8 @@ def build_routes(
             errors=errors,
             faculties=faculties,
             faculty_id=faculty_id,
+            # The faculty decides who answers, so a requester who has several must choose.
+            asks_faculty=limits.is_for_requester and len(faculties) > 1 and values["facultad"] != str(faculty_id),
             repetitions=REPETITIONS,
             until=None if until is None else f"{until // 60}:{until % 60:02}",
             features=sorted(
@@ -126,7 +160,7 @@ def build_routes(
             ),
             day_url=day_url(term, parse_date_or_none(values["fecha"])),
             refusal=refusals.get(params["rechazo"], refusals["other"]) if "rechazo" in params else None,
-            sent=next(iter(follower.requests.find_by_id(values["id"])), None),
+            sent=earlier_submission(request, values["id"]),
         )
 
     async def submit_booking(request: Request) -> Response:
@@ -135,34 +169,38 @@ def build_routes(
             current_user(request),
             translations_for(request),
         )
-        faculties = new_request.bookable_faculties(person, config, history)
-        if person is None or values["facultad"] not in map(str, faculties):
+        if person is None or values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
-        faculty_id, term = int(values["facultad"]), select_term(values)
+        faculty_id, term = int(values["facultad"]), select_term(request, values)
         if map_builder.calendar(term) is None or not values["id"]:
             return _redirect(BOOKING_PATH, values)
-        booking = BookingForm(values, faculty_id, map_builder.availability(term), translate)
+        booking = BookingForm(values, faculty_id, map_builder.availability(term), limits_for(request, term), translate)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
-        is_retry = booking.room is not None and bool(follower.requests.find_by_id(values["id"]))
-        if booking.errors.keys() - ({"aula"} if is_retry else set()):
+        is_retry = booking.room is not None and earlier_submission(request, values["id"]) is not None
+        if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
             # On a phone, the rooms and their problem are below the other fields.
-            fragment = "#rooms" if booking.errors.keys() == {"aula"} else ""
+            fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return RedirectResponse(url_with_query(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
         sessions: UserSessions = request.state.people
         note = partial(
             sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
         )
-        response = await sender.send_room_request(faculty_id, booking.request(term), note, person)
-        if response is None or response.status == UNKNOWN:
+        if person.is_requester:
+            response = await sender.decide(faculty_id, booking.room_request(config, term), note, person)
+        else:
+            response = await sender.send_room_request(faculty_id, booking.request(term), note, person)
+        if response is None or (isinstance(response, Res) and response.status == UNKNOWN):
             return _redirect(WAITING, values)
-        if response.status != ACCEPTED:
+        if isinstance(response, Res) and response.status != ACCEPTED:
             refusal = {"rechazo": response.code or "other", "detalle": translate_refusal(response.reason, translate)}
             if response.code == NOT_FREE:
                 refusal = {"rechazo": "JUST_TAKEN"}
             return _redirect(BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
-        number = await wait_for_request_number(follower, faculty_id, values["id"])
+        number = await wait_for_request_number(follower, faculty_id, values["id"], held=isinstance(response, Proposal))
         if number is None:
             return _redirect(WAITING, values)
+        if person.is_requester:
+            return RedirectResponse(f"{request_url(number)}?enviada=1", 303)
         day, start, _ = booking.meetings[0]
         return RedirectResponse(f"{meeting_url(number, day, start)}&reservada=1", 303)
 
@@ -192,12 +230,15 @@ def _redirect(path: str, values: dict[str, str]) -> Response:
     return RedirectResponse(url_with_query(path, values), 303)
 
 
-def _fill_default_times(values: dict[str, str], calendar: TermCalendar) -> dict[str, str]:
-    """Fill in the date and times that a link left out: today, from the next full hour, for one hour."""
+def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: BookingLimits) -> dict[str, str]:
+    """Fill in the date and times that a link left out: one hour, from the next full hour that the rules allow."""
+    first = (
+        now().replace(hour=min(max(now().hour + 1, 8), 23)) if limits.rules is None else limits.first_bookable_hour()
+    )
     start = parse_minutes_or_none(values["desde"])
     if start is None:
-        start = min(max(now().hour + 1, 8), 23) * 60
-    default_day = nearest_day(calendar, today())
+        start = first.hour * 60
+    default_day = nearest_day(calendar, first.date())
     defaults = {
         "fecha": str(default_day),
         "desde": format_time_input(start),

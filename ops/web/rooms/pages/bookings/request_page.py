@@ -24,8 +24,9 @@ from ops.text.shortfalls import blocked_room_rows
 from ops.text.timeline import describe_lifecycle_steps, step_sentences
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request
-from ops.web.actions.permissions import may_dismiss, principal_for_undo
+from ops.web.actions.permissions import may_dismiss, principal_for_faculty, principal_for_undo
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.approvals.answers import other_rooms_for
 from ops.web.rooms.pages.bookings.requests import PATH, request_list_row
 from ops.web.rooms.views.booking_advice import (
     build_remedy_offers,
@@ -43,6 +44,7 @@ from ops.web.rooms.views.selected_meeting import (
 )
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.queries.explanations import build_explanation
@@ -76,7 +78,7 @@ class SequenceArrow(NamedTuple):
     ms: float | None = None
 
 
-def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of a booking's page."""
     history = follower.history
 
@@ -94,7 +96,8 @@ def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
             booking_history_entries(history, lifecycle, translate),
             may_amend_request(person, lifecycle),
         )
-        last = entries[0].seq
+        last, booking = entries[0].seq, history.booking_by_number(number)
+        may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
         may_undo = (is_changeable or lifecycle.is_restorable) and principal_for_undo(person, history, last)
         return render_template(
             request,
@@ -118,7 +121,10 @@ def build_routes(follower: LogFollower) -> Sequence[BaseRoute]:
             hash=await follower.batch_hash_at(last),
             may_change=is_changeable,
             may_dismiss=may_dismiss(person, history, lifecycle),
-            left_s=_seconds_left_to_answer(request, lifecycle),
+            left_s=None if booking.owner else _seconds_left_to_answer(request, lifecycle),
+            booking=booking,
+            may_answer=may_answer,
+            other_rooms=other_rooms_for(booking, map_builder.availability(lifecycle.term)) if may_answer else (),
         )
 
     def explanation_context(request: Request, lifecycle: RequestLifecycle, schedule: Schedule) -> dict[str, Any]:

@@ -58,7 +58,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url, url_with_query
-from ops.web.rooms.views.localization import event_in_words, redirect_with_refusal, refusal_in_words
+from ops.web.rooms.views.localization import blocking_request, event_in_words, redirect_with_refusal, refusal_in_words
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
@@ -185,7 +185,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         result, translate = await previews.preview(origin, command), translations_for(request)
         if not isinstance(result, Res):
             return result
-        return _render_refusal_page(request, origin, refusal_in_words(result, translate))
+        return _render_refusal_page(
+            request, origin, refusal_in_words(result, translate), blocking=blocking_request(result)
+        )
 
     async def preview_undo(request: Request) -> Response:
         seq, translate, person = request.path_params["seq"], translations_for(request), current_user(request)
@@ -275,11 +277,18 @@ def _render_meeting_preview(
 
 
 def _render_refusal_page(
-    request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None
+    request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None, blocking: int | None = None
 ) -> Response:
     title = translations_for(request)(f"preview.titles.{origin.kind}", subject=origin.subject)
     return render_template(
-        request, "rooms/no_preview.html", 409, title=title, problem=problem, origin=origin, conflict=conflict
+        request,
+        "rooms/no_preview.html",
+        409,
+        title=title,
+        problem=problem,
+        origin=origin,
+        conflict=conflict,
+        blocking=blocking,
     )
 
 

@@ -193,7 +193,7 @@ def _arrange_in_lanes(blocks: Sequence[Block]) -> list[Block]:
     groups: list[list[int]] = []
     lane_ends: list[int] = []
     for index, block in enumerate(blocks):
-        if block.kind in ("closed", "free"):
+        if block.kind in ("closed", "free", "unavailable"):
             continue
         if block.start >= max(lane_ends, default=0):
             groups.append([])

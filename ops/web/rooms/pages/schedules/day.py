@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
@@ -19,8 +19,9 @@ from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.web.actions.imports import requestable_faculties
 from ops.web.rooms.pages.administration.first_steps import first_steps
-from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
+from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter
 from ops.web.rooms.views.links import format_time_input
+from ops.web.rooms.views.paging import parse_page_number
 from ops.web.rooms.views.schedule_blocks import (
     SLOT_MINUTES_MIN,
     SYMBOLS,
@@ -28,6 +29,7 @@ from ops.web.rooms.views.schedule_blocks import (
     Block,
     current_time_css_classes,
     displayed_hour_range,
+    is_free_during,
     position_css_classes,
 )
 from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
@@ -61,7 +63,12 @@ class OtherTime(NamedTuple):
 
 
 def signed_in_audience(request: Request, config: ClusterConfig) -> Audience:
-    return Audience("/aulas", "/aulas/semana", may_book=bool(requestable_faculties(config, current_user(request))))
+    person = current_user(request)
+    assert person is not None, "this page requires a session"
+    audience = Audience("/aulas", "/aulas/semana", role=person.role)
+    if person.is_requester:
+        return audience._replace(is_public=True, may_book=True, owner=person.owner)
+    return audience._replace(may_book=bool(requestable_faculties(config, person)))
 
 
 def render_day_page(
@@ -81,7 +88,7 @@ def render_day_page(
 
     rooms, other_times = _search_rooms(request, context, search)
     pages = _paginate(rooms)
-    number = min(_parse_page_number(params.get("pagina", "")), len(pages))
+    number = min(parse_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
     times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
     hours = displayed_hour_range(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
@@ -114,6 +121,7 @@ def render_day_page(
         position=position_css_classes,
         symbols=SYMBOLS,
         can_book=builder.can_book(day),
+        limits=builder.limits,
         page_number=number,
         page_count=len(pages),
         link=partial(_day_grid_url, request, context),
@@ -138,7 +146,7 @@ def _search_rooms(
         return rooms, ()
     candidates = {room: context.schedule.room_day(room, context.day) for room in rooms}
     rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
-    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free, candidates.values())
+    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free, candidates)
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
@@ -155,10 +163,11 @@ def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
 
 
 def _nearest_free_intervals(
-    request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Iterable[RoomDay]
+    request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Mapping[Room, RoomDay]
 ) -> list[OtherTime]:
     """Return the nearest intervals of the wanted length in which some of the rooms are free."""
-    busy_times = [room_day.busy_times() for room_day in room_days]
+    unbookable_times = partial(context.builder.limits.unbookable_times, day=context.day)
+    busy_times = [[*room_day.busy_times(), *unbookable_times(room)] for room, room_day in room_days.items()]
     duration, now = wanted[1] - wanted[0], context.builder.now
     earliest = max(context.extent.start, 60 * now.hour + now.minute if context.day == now.date() else 0)
     starts = [start for start in range(0, context.extent.end - duration + 1, SLOT_MINUTES_MIN) if start >= earliest]
@@ -185,10 +194,6 @@ def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
                 pages.append([])
             pages[-1] += part
     return pages
-
-
-def _parse_page_number(text: str) -> int:
-    return max(int(text), 1) if text.isascii() and text.isdecimal() and len(text) < 6 else 1
 
 
 def _date_heading(context: ScheduleContext) -> str:

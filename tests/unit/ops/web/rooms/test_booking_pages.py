@@ -8,12 +8,15 @@ from html import unescape
 import pytest
 
 from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.terminal.time_zone import now
 from ops.text.translations import get_translations
 from ops.web.authentication import UserSessions
 from ops.web.rooms.views.booking_form import FIELDS, BookingForm
+from ops.web.rooms.views.booking_limits import BookingLimits
 from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
 from tests.unit.ops.rooms.test_meeting_changes import select
@@ -87,7 +90,8 @@ def test_form_suggests_the_nearest_times_if_no_room_is_free(campus, site):
 def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetition, days):
     values = dict.fromkeys(FIELDS, "") | {"titulo": "Defense", "contacto": "Ana", "aula": "a3", "personas": "5"}
     values |= {"fecha": "2027-03-09", "desde": "23:00", "hasta": "00:00", "repetir": repetition, "ultimo": "2027-03-30"}
-    form = BookingForm(values, 1, Availability.of(RequestHistory.of(campus.batches), TERM), get_translations("en"))
+    availability = Availability.of(RequestHistory.of(campus.batches), TERM)
+    form = BookingForm(values, 1, availability, BookingLimits(None, FACULTY_ROLE, now()), get_translations("en"))
     assert not form.errors
     request = form.request(TERM)
     options = {"fit": request.fit, "planned": request.planned, "planned_only": request.planned_only}

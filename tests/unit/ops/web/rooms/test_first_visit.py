@@ -26,7 +26,7 @@ from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, OPERATOR, ROO
 from tests.unit.rooms.driver import Driver
 
 DATES = "2027-02-22", "2027-04-09"
-ALL_STEPS = ["Import rooms", "Set term dates", "Import courses"]
+ALL_STEPS = ["Import rooms", "Set term dates", "Import courses", "Set the rules"]
 
 
 class NewCampus(Campus):
@@ -62,14 +62,15 @@ def test_each_step_stays_until_it_is_done(campus, site):
     campus.book("trial")
     assert remaining_steps(site) == ALL_STEPS
     campus.set_dates(TERM, *DATES)
-    assert remaining_steps(site) == ["Import rooms", "Import courses"]
+    assert remaining_steps(site) == ["Import rooms", "Import courses", "Set the rules"]
     campus.do(OpenTerm("open", TERM, tuple(ROOMS.current_rooms), OPERATOR))
     campus.book("second trial")
-    assert remaining_steps(site) == ["Import courses"]
+    assert remaining_steps(site) == ["Import courses", "Set the rules"]
     assert "Next step: Import courses" in site.text("/aulas")
     campus.book("imported", origin=Origin.of(Requirements(hours=MONDAY)).to_stored())
     assert remaining_steps(site) == []
     assert "Next step" not in site.text("/aulas")
+    assert "has no rules" in site.text("/hoy")
 
 
 def test_many_single_requests_count_as_the_courses_of_their_own_term(campus, site):
@@ -78,7 +79,7 @@ def test_many_single_requests_count_as_the_courses_of_their_own_term(campus, sit
         campus.reserve(f"request {number}", 1, 0, term=TERM, accept=True)
     assert "Import courses" in remaining_steps(site)
     campus.reserve("one more", 1, 0, term=TERM, accept=True)
-    assert remaining_steps(site) == ["Import rooms", "Set term dates"]
+    assert remaining_steps(site) == ["Import rooms", "Set term dates", "Set the rules"]
 
 
 def test_closed_term_has_no_steps(campus, site):

@@ -1,0 +1,135 @@
+"""/periodos/reglas: show and set a term's rules."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any, Final
+from uuid import uuid4
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import clean_text
+from nodes.imports.tables.cells import split_labels
+from nodes.rooms.wire.messages import RulesRequest
+from nodes.rooms.wire.schema import Res
+from ops.services.term_rules import format_opening_hours, parse_opening_hours
+from ops.text.translations import Translations
+from ops.web.actions.commands import CommandSender, operator_principal
+from ops.web.authentication import UserSessions
+from ops.web.forms import read_form
+from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.first_steps import has_courses
+from ops.web.rooms.views.links import RULES_PATH, url_with_query
+from ops.web.rooms.views.localization import refusal_in_words
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.term_rules import (
+    ANSWER_DAYS,
+    EVERYONE,
+    NOTICE_HOURS,
+    OPEN_TO,
+    OPERATORS,
+    PENDING_MAX,
+    TermRules,
+    matches_any_name,
+)
+from projections.rooms.history.store import RequestHistory
+
+# The form's fields have the names of the fields of TermRules.
+_NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pending_max": PENDING_MAX}
+_ROOM_LISTS: Final = ("request_rooms", "without_approval")
+
+
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+    history = follower.history
+
+    def require_term(request: Request) -> str:
+        if operator_principal(current_user(request)) is None:
+            raise HTTPException(403)
+        term = request.query_params.get("periodo", map_builder.default_term)
+        if term not in map_builder.terms():
+            raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
+        return term
+
+    def render_form(request: Request, term: str, values: Mapping[str, str], errors: Mapping[str, str]) -> Response:
+        return render_template(
+            request,
+            "rooms/term_rules.html",
+            400 if errors else 200,
+            term=term,
+            values=values,
+            errors=errors,
+            has_rules=history.rules(term) is not None,
+            audiences=OPEN_TO,
+            numbers=_NUMBERS,
+            room_lists=_ROOM_LISTS,
+        )
+
+    async def show_form(request: Request) -> Response:
+        term = require_term(request)
+        return render_form(request, term, _form_values(history.rules(term) or _propose_rules(history, term)), {})
+
+    async def save_rules(request: Request) -> Response:
+        term, form, person = require_term(request), await read_form(request), current_user(request)
+        assert person is not None and person.operator is not None, "checked by require_term"
+        translate = translations_for(request)
+        values = {name: clean_text(str(form.get(name, ""))) for name in TermRules._fields}
+        fields, errors = _parse_form(values, map_builder.catalog(term), translate)
+        if errors:
+            return render_form(request, term, values, errors)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.record_in_audit_trail, person, "set term rules", term=term)
+        reply = await sender.send_admin_command(
+            person.operator, RulesRequest(str(uuid4()), term, **fields), note, person
+        )
+        if reply is None or isinstance(reply, Res):
+            problem = translate("terms.unknown") if reply is None else refusal_in_words(reply, translate)
+            return render_form(request, term, values, {"form": problem})
+        return RedirectResponse(url_with_query(RULES_PATH, {"periodo": term, "hecho": "1"}), 303)
+
+    return [Route(RULES_PATH, show_form), Route(RULES_PATH, save_rules, methods=["POST"])]
+
+
+def _propose_rules(history: RequestHistory, term: str) -> TermRules:
+    """Return the latest term's rules, or else strict ones. Nobody should take rooms before the timetable has them."""
+    latest = next(filter(None, map(history.rules, reversed(history.terms))), TermRules(lock_past=True))
+    return latest._replace(open_to=EVERYONE if has_courses(history, term) else OPERATORS)
+
+
+def _form_values(rules: TermRules) -> dict[str, str]:
+    values = {name: str(getattr(rules, name)) for name in ("open_to", *_NUMBERS)}
+    values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
+    values["hours"] = format_opening_hours(rules.hours)
+    values["lock_past"] = "1" if rules.lock_past else ""
+    return values
+
+
+def _parse_form(
+    values: Mapping[str, str], catalog: Catalog, translate: Translations
+) -> tuple[dict[str, Any], dict[str, str]]:
+    """Return the fields of the rules, and a message for each invalid one."""
+    if values["open_to"] not in OPEN_TO:
+        raise HTTPException(400)
+    fields: dict[str, Any] = {"open_to": values["open_to"], "lock_past": bool(values["lock_past"])}
+    errors = {}
+    try:
+        fields["hours"] = parse_opening_hours(values["hours"])
+    except ValueError:
+        errors["hours"] = translate("term_rules.bad_hours")
+    for name, allowed in _NUMBERS.items():
+        if values[name] in map(str, allowed):
+            fields[name] = int(values[name])
+        else:
+            errors[name] = translate("term_rules.bad_number", least=allowed[0], most=allowed[-1])
+    for name in _ROOM_LISTS:
+        fields[name] = tuple(split_labels(values[name]))
+        for label in fields[name]:
+            if not any(matches_any_name(room, [label]) for room in catalog.current_rooms):
+                errors[name] = translate("term_rules.no_such_room", name=label)
+    return fields, errors

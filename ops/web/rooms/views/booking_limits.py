@@ -1,0 +1,112 @@
+"""What a term's rules let a user book, so that pages offer only that. The primary enforces the rules."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import date, datetime, timedelta
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_rules import (
+    REQUESTER_ROLE,
+    RuleViolation,
+    TermRules,
+    find_rule_violation,
+)
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import DAY_MINUTES
+
+_START_STEP_MINUTES: Final = 30
+
+
+class BookingLimits(NamedTuple):
+    """A term's rules, if it has any, as they apply to a role at local time `now`. Times are minutes since midnight."""
+
+    rules: TermRules | None
+    role: str
+    now: datetime
+
+    @property
+    def is_for_requester(self) -> bool:
+        return self.role == REQUESTER_ROLE
+
+    @property
+    def is_term_open(self) -> bool:
+        return not self.is_for_requester if self.rules is None else self.rules.is_open_to(self.role)
+
+    def find_violation(
+        self, requirements: Requirements, calendar: TermCalendar, room: Room | None = None
+    ) -> RuleViolation | None:
+        moment = Moment(self.now.date(), 60 * self.now.hour + self.now.minute)
+        return find_rule_violation(self.rules, self.role, requirements, calendar, moment, room)
+
+    def needs_approval(self, room: Room, meeting_count: int) -> bool:
+        return self.is_for_requester and self.rules is not None and self.rules.needs_approval(room, meeting_count)
+
+    def allowed_rooms(self, rooms: Sequence[Room], requirements: Requirements, calendar: TermCalendar) -> list[Room]:
+        """Return the rooms that the rules allow for a new booking."""
+        # The rules treat all rooms of a category alike, and one check expands every meeting.
+        samples = {self._category(room): room for room in rooms}
+        allowed = {key for key, room in samples.items() if not self.find_violation(requirements, calendar, room)}
+        return [room for room in rooms if self._category(room) in allowed]
+
+    def _category(self, room: Room) -> tuple[bool, bool]:
+        return self._may_request(room), self.needs_approval(room, 1)
+
+    def _may_request(self, room: Room) -> bool:
+        return not self.is_for_requester or (self.rules is not None and self.rules.may_request(room))
+
+    def opening_times(self, weekday: int) -> list[tuple[int, int]]:
+        if self.rules is None or not self.rules.hours:
+            return [(0, DAY_MINUTES)]
+        midnight, times = weekday * SLOTS_A_DAY, []
+        for start_slot, end_slot in meetings(self.rules.hours):
+            start, end = max(start_slot - midnight, 0), min(end_slot - midnight, SLOTS_A_DAY)
+            if start < end:
+                times.append((start * SLOT_MINUTES, end * SLOT_MINUTES))
+        return times
+
+    def unbookable_times(self, room: Room, day: date) -> list[tuple[int, int]]:
+        """Return the times that a schedule does not offer. They may overlap.
+
+        Operators may book outside the opening hours, but only by typing the times.
+        """
+        if not self._may_request(room):
+            return [(0, DAY_MINUTES)]
+        times, closed_since = [], 0
+        for start, end in [*self.opening_times(day.weekday()), (DAY_MINUTES, DAY_MINUTES)]:
+            times.append((closed_since, start))
+            closed_since = end
+        if self.is_for_requester:
+            earliest = self.earliest_start(with_notice=self.needs_approval(room, 1))
+            minutes = (earliest.date() - day).days * DAY_MINUTES + 60 * earliest.hour + earliest.minute
+            times.append((0, min(minutes, DAY_MINUTES)))
+        return [(start, end) for start, end in times if start < end]
+
+    def earliest_start(self, *, with_notice: bool = True) -> datetime:
+        """Return the first half hour that a requester can ask for, leaving them a moment to fill in the form."""
+        start = self.now + timedelta(hours=self.rules.notice_hours if self.rules and with_notice else 0)
+        return start + timedelta(minutes=_START_STEP_MINUTES - start.minute % _START_STEP_MINUTES)
+
+    def first_bookable_hour(self) -> datetime:
+        """Return the first full hour from `earliest_start` on that lies within the opening hours, if there is one."""
+        earliest = self.earliest_start() if self.is_for_requester else self.now
+        first = earliest.replace(minute=0) + timedelta(hours=1)
+        for hours in range(7 * 24):
+            start = first + timedelta(hours=hours)
+            minute = 60 * start.hour
+            if any(opens <= minute <= closes - 60 for opens, closes in self._usual_times(start.weekday())):
+                return start
+        return first
+
+    def _usual_times(self, weekday: int) -> list[tuple[int, int]]:
+        return self.opening_times(weekday) if self.rules and self.rules.hours else [(8 * 60, 21 * 60)]
+
+
+def terms_being_prepared(history: RequestHistory) -> set[str]:
+    """Return the terms that visitors and requesters do not see."""
+    return {term for term in history.terms if (rules := history.rules(term)) and rules.is_being_prepared}

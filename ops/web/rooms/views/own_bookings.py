@@ -1,0 +1,94 @@
+"""Describe a booking to its owner. The texts name no other person, and leave out the booking's details."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ops.text.dates import meetings_in_words
+from ops.text.effects import meeting_changes_in_words, move_in_words
+from ops.text.placements import append_date_limits
+from ops.text.reasons import translated_reason
+from ops.text.translations import Translations
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.term_rules import DECLINED, REQUESTER_ROLE, WITHDRAWN
+from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.store import RequestHistory
+
+
+class RequestSummary(NamedTuple):
+    """A requester's booking in one line of text: its rooms, meetings and faculty."""
+
+    booking: Booking
+    rooms: str
+    when: str
+
+
+class TimelineEntry(NamedTuple):
+    ts_us: int
+    text: str
+    reason: str = ""
+
+
+def summarize_request(booking: Booking, translate: Translations) -> RequestSummary:
+    positions = dict.fromkeys(placement.room for placement in booking.placements)
+    rooms = ", ".join(booking.term.catalog_at(booking.seq).ids[position] for position in positions)
+    hours = booking.hours or booking.at(0).hours
+    return RequestSummary(booking, rooms, meetings_in_words(booking.dated_times(Times.of(hours)), translate))
+
+
+def state_key(booking: Booking) -> str:
+    """Return the key of a booking's state in the translations `my_requests.states`."""
+    is_withdrawn = booking.rejection is not None and booking.rejection.cause == WITHDRAWN
+    return WITHDRAWN if is_withdrawn else booking.reported_state
+
+
+def timeline_entries(history: RequestHistory, booking: Booking, translate: Translations) -> Sequence[TimelineEntry]:
+    """Return what happened to a booking, oldest first."""
+    return [
+        TimelineEntry(step.ts_us, _step_in_words(step, translate), _reason_for_owner(history, step, translate))
+        for step in booking.timeline()
+    ]
+
+
+def _step_in_words(step: Step, translate: Translations) -> str:
+    booking = step.after
+    match step.kind:
+        case "Reserved":
+            return translate("my_requests.steps.Reserved", room=summarize_request(booking, translate).rooms)
+        case "Confirmed" if booking.was_granted_at_once:
+            return translate("my_requests.steps.granted")
+        case "Rejected" if booking.rejection is not None:
+            return translate(f"my_requests.rejections.{booking.rejection.cause}")
+        case "Released" if step.role == REQUESTER_ROLE:
+            return translate("my_requests.steps.cancelled")
+        case "Corrected":
+            return _correction_in_words(step, translate)
+    return translate.table("my_requests.steps").get(step.kind) or translate("my_requests.steps.Corrected")
+
+
+def _correction_in_words(step: Step, translate: Translations) -> str:
+    effect = step.effect()
+    phrases = list(meeting_changes_in_words(effect, translate))
+    phrases += [move_in_words(move, translate) for move in effect.moved if move.to]
+    if effect.unplaced is not None:
+        phrases.append(append_date_limits(translate("effects.no_room"), effect.unplaced, translate))
+    if not phrases:
+        return translate("my_requests.steps.Corrected")
+    key = "changed_by_you" if step.role == REQUESTER_ROLE else "changed"
+    return translate(f"my_requests.steps.{key}", changes="; ".join(phrases))
+
+
+def _reason_for_owner(history: RequestHistory, step: Step, translate: Translations) -> str:
+    """Return a step's reason if it was written about this booking. That of a closure or swap may concern others."""
+    if step.role == REQUESTER_ROLE or not step.reason:
+        return ""
+    if step.kind == "Rejected":
+        rejection = step.after.rejection
+        is_own = rejection is not None and rejection.cause == DECLINED
+    elif step.kind == "Corrected":
+        closes_rooms = any(change.seq == step.seq for change in step.after.term.closure_changes)
+        is_own = not closes_rooms and len(history.steps_at(step.seq)) == 1
+    else:
+        is_own = step.kind == "Released"
+    return translated_reason(step.reason, translate) if is_own else ""

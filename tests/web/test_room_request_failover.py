@@ -1,0 +1,42 @@
+"""A lecturer's request and its approval in a browser, with the primary killed in between."""
+
+from __future__ import annotations
+
+from playwright.sync_api import expect
+
+from tests.web.in_process import NOW
+from tests.web.requesters import TERM, ask, linked_requester, open_term
+
+CLUSTER = ("--faculties", 2, "--profile", "slow")
+SETTINGS = {"AULARIO_NOW": NOW, "AULARIO_TERM": TERM}
+
+
+def test_a_lecturer_asks_in_four_clicks_and_a_coordinator_approves_in_two_after_a_failover(site, visit):
+    open_term(site)
+    lecturer = visit(
+        site.run("web", "link", "--as", "requester", "--name", "ana").strip(), signed_in=False, language="en"
+    )
+    websockets = []
+    lecturer.on("websocket", websockets.append)
+    lecturer.get_by_role("button", name="Sign in").click()
+    coordinator = visit(site.new_link("faculty:1", "program:1/*"), signed_in=False, language="en")
+    expect(coordinator.locator("#live")).to_have_class("state live")
+
+    lecturer.get_by_role("link", name="Go to Tuesday").click()
+    lecturer.get_by_role("link", name="A-1, 14:00–15:00").click()
+    expect(lecturer.get_by_label("Title")).to_be_focused()
+    lecturer.keyboard.type("Review session")
+    lecturer.get_by_label("Faculty").select_option("1")
+    lecturer.get_by_role("button", name="Ask for this room").click()
+    expect(lecturer.locator(".outcome b")).to_have_text("Awaiting approval")
+
+    coordinator.get_by_label("Review session").check()
+    ask(linked_requester(site, "eva"), "A-2", "Another")
+    expect(coordinator.locator("#approvals h2")).to_have_text("2 requests to approve")  # it keeps the selection
+    site.cluster.kill(site.cluster.active()["pid"])
+    coordinator.get_by_role("button", name="Approve selected").click()
+    expect(coordinator.locator("#answers")).to_have_text("Review session: approved in A-1.")
+
+    lecturer.get_by_role("link", name="My requests").click()
+    expect(lecturer.locator(".outcome b")).to_have_text("Booked")
+    assert websockets == []
