@@ -50,6 +50,18 @@ def follow_the_suggestions(page):
     assert re.search(r"Done\. \d+ sections got other rooms", page.text("main"))
 
 
+def approve_the_lecturers_request(page, lecturer_link):
+    page.goto("/hoy")
+    assert page.text("#approvals h2") == "3 requests to approve"
+    page.check("Repaso para el parcial")
+    page.click("Approve selected")
+
+    lecturer = Client(lecturer_link[1], "en")
+    lecturer.sign_in(lecturer_link[0])
+    lecturer.click("My requests")
+    assert lecturer.texts(".outcome b") == ["Booked"]
+
+
 def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up(tmp_path):
     scratch, own_cluster, console = tmp_path / "with space", tmp_path / "own", tmp_path / "stderr"
     scratch.mkdir()
@@ -67,7 +79,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
                 line = tour.stdout.readline()
                 assert line, console.read_text()
                 welcome += line
-            link = re.search(r"(http://127\.0\.0\.1:\d+)/entrar#\S+", welcome)
+            link, lecturer_link = re.finditer(r"(http://127\.0\.0\.1:\d+)/entrar#\S+", welcome)
             # Only a path, which cannot be broken, may be longer.
             assert all(len(line) <= 100 or str(scratch) in line for line in welcome.splitlines())
             assert "apt-get install prometheus" in welcome
@@ -92,6 +104,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
             page = Client(link[1], "en")
             page.sign_in(link[0])
             follow_the_suggestions(page)
+            approve_the_lecturers_request(page, lecturer_link)
             pids = read_process_ids(directory).values()
         finally:
             tour.terminate()

@@ -8,21 +8,24 @@ from typing import Final
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.interrupts import defer_interrupts
+from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from ops.lab.report.load_driver import LoadDriver
-from ops.lab.tour.term import InventedTerm, Section
+from ops.lab.tour.term import RULES, InventedTerm, Section
+from ops.services.room_requests import build_room_request
 from ops.services.server_requests import ask_primary
 from ops.services.submit import ask_faculty
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, DENIED, Reserve
+from projections.rooms.domain.attribution import PROXY, Attribution
 
 OPERATOR: Final = principals.principal("operator:local")
 IN_FLIGHT_MAX: Final = 50
 
 
 class TourClient:
-    """A client that acts as the cluster's operator, its faculties and their programs."""
+    """A client that acts as the cluster's operator, its faculties, their programs and some lecturers."""
 
     def __init__(self, driver: LoadDriver) -> None:
         self._load_driver = driver
@@ -34,7 +37,10 @@ class TourClient:
         self._request_sections(term.sections, expected_status=ACCEPTED)
         self._request_sections([term.section_to_be_denied()], expected_status=DENIED)
         self._send_term_change(term.build_cancellation_request())
-        return self._send_term_change(term.build_room_closure_request())
+        closure_seq = self._send_term_change(term.build_room_closure_request())
+        self._send_term_change(RulesRequest("rules", term.name, *RULES))
+        self._ask_for_rooms(term)
+        return closure_seq
 
     def send(self, faculty_id: int, message: ProgramRequest | Reserve | ReleaseRequest) -> None:
         """Send a message of a faculty or its program, and wait for the reply or a timeout. Replies are not kept."""
@@ -56,7 +62,18 @@ class TourClient:
             if result.status != expected_status:
                 raise _term_loading_error(f"the result for {result.program} is {result.status}")
 
-    def _send_term_change(self, request: DatesRequest | PlacementsRequest) -> int:
+    def _ask_for_rooms(self, term: InventedTerm) -> None:
+        """Send the lecturers' requests as the web interface would."""
+        config, web_key = self._config, principals.web(self._config.servers[0].name)
+        for requester, faculty_id, title, room, requirements in term.pending_requests():
+            request = build_room_request(config, faculty_id, term.name, room, title, requirements, requester)
+            request = request._replace(attribution=Attribution(requester, PROXY, role=str(principals.REQUESTER)))
+            with defer_interrupts():
+                reply, _ = ask_primary(config, request, web_key, self._load_driver.sockets)
+            if isinstance(reply, Res):
+                raise _term_loading_error(reply.reason or reply.status)
+
+    def _send_term_change(self, request: DatesRequest | PlacementsRequest | RulesRequest) -> int:
         with defer_interrupts():
             reply, _ = ask_primary(self._config, request, OPERATOR, self._load_driver.sockets)
         if isinstance(reply, Res):

@@ -26,7 +26,7 @@ from ops.config.directory import prepare_cluster, tour_list_path
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.lab.tour.client import TourClient
-from ops.lab.tour.term import InventedTerm, campus_rooms
+from ops.lab.tour.term import LECTURER, InventedTerm, campus_rooms
 from ops.lab.tour.traffic import BOOKINGS_KEPT, Traffic
 from ops.lab.tour.welcome import print_welcome
 from ops.launch.console import print_event
@@ -34,6 +34,7 @@ from ops.launch.event_monitor import EventMonitor
 from ops.launch.up import start_metrics_gateway, start_prometheus, start_web, supervise
 from ops.terminal.options import DIRECTORY
 from ops.terminal.time_zone import set_display_zone, today
+from ops.web.command import create_requester_link
 
 REQUEST_EVERY_S: Final = 2.0
 FIRST_KILL_AFTER_S: Final = 20.0
@@ -51,12 +52,13 @@ def tour(
 ) -> None:
     """Run a throwaway cluster with an invented term, light traffic and regular failovers, until Ctrl-C.
 
-    The term is half over today. It has a few hundred sections, a closed room, a cancelled meeting and a denied request.
-    A room is requested every two seconds, and released later; some proposals expire. The primary is killed after
-    20 seconds and then every two minutes, and restarts as the backup.
+    The term is half over today. It has a few hundred sections, a closed room, a cancelled meeting, a denied request
+    and lecturers' requests to approve. A room is requested every two seconds, and released later; some proposals
+    expire. The primary is killed after 20 seconds and then every two minutes, and restarts as the backup.
 
-    The command prints a sign-in link, an audit command to try, and how to open Grafana. It runs Prometheus if that is
-    installed. The cluster has its own temporary directory and ports, so it can run beside yours.
+    The command prints sign-in links for an operator and a lecturer, an audit command to try, and how to open Grafana.
+    It runs Prometheus if that is installed. The cluster has its own temporary directory and ports, so it can run
+    beside yours.
 
     \b
     Examples:
@@ -77,6 +79,7 @@ def tour(
             with open_load_driver(cluster) as driver, _offer_changed_list(cluster_dir, term):
                 client = TourClient(driver)
                 closure_seq = client.populate_term(term)
+                lecturer_link = create_requester_link(cluster_dir, config, LECTURER)
                 if metrics_listen is not None:
                     start_metrics_gateway(cluster, cluster_dir, metrics_listen, chat=False)
                 elif shutil.which(PROMETHEUS):
@@ -85,7 +88,14 @@ def tour(
                 activity.start()
                 monitor = EventMonitor(fetch_cluster_status(config))
                 with suppress(KeyboardInterrupt):
-                    print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
+                    print_welcome(
+                        cluster.ready,
+                        cluster_dir,
+                        term,
+                        closure_seq,
+                        lecturer_link,
+                        has_gateway=metrics_listen is not None,
+                    )
                     supervise(cluster, cluster_dir, [monitor], restart=True, on_turn=activity.run_due_actions)
 
 

@@ -16,6 +16,7 @@ from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_rules import EVERYONE, TermRules
 
 WEEKS: Final = 16
 CURRENT_WEEK: Final = 8
@@ -45,6 +46,15 @@ FREE_TIME: Final = "20:00-21:30"
 
 SEATS_SHORT: Final = 3
 CLOSED_ROOM: Final = "Ceiba 102"
+
+RULES: Final = TermRules(open_to=EVERYONE, hours=parse_meeting_times(f"{day} 07:00-22:00" for day in DAYS))
+LECTURER: Final = "lecturer@example.edu"
+PENDING_REQUESTS: Final = (
+    (LECTURER, 1, "Repaso para el parcial", "Ceiba 201", 45),
+    ("lecturer2@example.edu", 8, "Charla sobre arbitraje", "Guayacán 203", 65),
+    ("lecturer3@example.edu", 2, "Taller de estadística", "Cómputo 1", 25),
+)
+"""The requester, faculty id, title, room and number of people of each request."""
 
 
 class Section(NamedTuple):
@@ -131,6 +141,13 @@ class InventedTerm:
             first=str(self.today),
             last=str(self.today),
         )
+
+    def pending_requests(self) -> Iterator[tuple[str, int, str, Room, Requirements]]:
+        """Yield a request for each of the days after tomorrow, at lunchtime, when no section meets."""
+        rooms = {room.id: room for room in campus_rooms()}
+        for days, (requester, faculty_id, title, room, seats) in enumerate(PENDING_REQUESTS, start=2):
+            meeting = str(self.today + timedelta(days)), 13 * 60, 14 * 60
+            yield requester, faculty_id, title, rooms[room], Requirements(seats=seats, dates=(meeting,))
 
     def _meets_today(self, section: Section) -> bool:
         return DAYS[self.today.weekday()] in section.days

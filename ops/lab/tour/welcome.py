@@ -22,7 +22,13 @@ WIDTH_MAX: Final = 100
 
 
 def print_welcome(
-    ready_status: Mapping[str, Any], directory: Path, term: InventedTerm, closure_seq: int, *, has_gateway: bool
+    ready_status: Mapping[str, Any],
+    directory: Path,
+    term: InventedTerm,
+    closure_seq: int,
+    lecturer_link: str,
+    *,
+    has_gateway: bool,
 ) -> None:
     """Describe the term, and print the link and commands to try."""
     echo(
@@ -33,6 +39,8 @@ def print_welcome(
         echo("\nSign in to see what to try. A link works once, within ten minutes; the command prints another:")
         click.echo(INDENT + ready_status["web"]["url"])
         _print_command(_aulario_command("web", "link", "--dir", str(directory)))
+        echo("\nTo ask for a room as a lecturer, open this link in a private window:")
+        click.echo(INDENT + lecturer_link)
 
     echo("\nIn another terminal, replay the log to see where the closed room's sections went:")
     since = str(closure_seq - 1)
