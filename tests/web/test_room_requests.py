@@ -8,6 +8,7 @@ from uuid import uuid4
 import pytest
 
 from tests.api.client import Api
+from tests.web.client import Upload
 from tests.web.requesters import (
     COORDINATOR,
     OPERATOR,
@@ -316,6 +317,21 @@ def test_a_new_term_is_proposed_the_last_rules_and_is_hidden_while_it_is_prepare
     operator.check("[value=everyone]")
     operator.submit()
     assert "Draft course" in lecturer.get("/aulas?fecha=2027-01-18").text
+
+
+@pytest.mark.parametrize(("user", "is_exempt"), [(OPERATOR, True), (COORDINATOR, False)])
+def test_previews_and_forms_apply_the_rules_of_the_users_role(site, room, user, is_exempt):
+    page = ProxyClient(site, user, f"/pedir/lista?periodo={TERM}")
+    page.upload("#archivo", Upload("late.csv", f"Faculty,Course,Hours\n1,Late {room},Mo 21-22".encode()))
+    page.submit()
+    assert ("outside the opening hours" in page.text("main")) != is_exempt
+
+    ask(page, room, "Last week", fecha="2026-08-18")
+    assert ("is booked" in page.text("main")) == is_exempt
+    if is_exempt:
+        meeting = page.url.replace("/reunion", "/reunion/cancelar")
+        assert "is in the past" in ProxyClient(site, COORDINATOR, meeting).text("[role=alert]")
+        assert ProxyClient(site, OPERATOR, meeting).count("[role=alert]") == 0
 
 
 def test_only_an_operator_sets_rules(coordinator):
