@@ -34,7 +34,6 @@ from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, All
 from projections.rooms.queries.request_schedules import (
     Schedule,
     past_placements_of,
-    schedule_of,
     schedule_of_booking,
 )
 
@@ -210,7 +209,7 @@ def _date_and_detail_fields(
     if is_one_room and allocation.placements:
         schedule = Schedule(allocation.placements[0].when, allocation.placements, None)
     else:
-        schedule = schedule_of(history, allocation.request, today=today)
+        schedule = schedule_of_booking(history.booking_by_number(allocation.request), today)
         if is_one_room:
             schedule = schedule._replace(
                 placements=[RoomPlacement(room, schedule.when) for room in _all_room_ids(allocation)]

@@ -19,7 +19,7 @@ from projections.rooms.history.booking import Booking, Step
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
-from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.request_schedules import schedule_of_booking
 from projections.rooms.queries.room_versions import NO_ROOMS, RoomVersion, first_affected_day, room_versions
 
 CONFIRMED: Final = "confirmed"
@@ -314,7 +314,7 @@ class AllocationHistory:
             allocation.group, allocation.also = requirements.group or None, requirements.also
         if revision_seqs := booking.revision_seqs:
             allocation.corrected = history.ts_us(revision_seqs[-1])
-            placements = schedule_of(history, booking.number, today=self._today).placements
+            placements = schedule_of_booking(booking.at(history.seq), self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)
         if ended_seq := (revision_seqs and booking.cancelled_seq) or booking.ended_seq:

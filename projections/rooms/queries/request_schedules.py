@@ -13,7 +13,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import CLOSED, RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
@@ -79,8 +79,20 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
     """Return a request's schedule after event `seq`, by default the latest. An ended request keeps its last rooms.
 
     With `today`, a request that still has meetings is described from that day on (see `queries.upcoming`).
+    One that met and then ended with its term has only the meetings that took place.
     """
-    return schedule_of_booking(history.booking_by_number(request, seq), today)
+    booking = history.booking_by_number(request, seq)
+    dropped_times = booking.dropped_times if booking.state == CLOSED else NEVER
+
+    def until_closing(when: DatedTimes) -> DatedTimes:
+        return when._replace(stored=when.stored - dropped_times)
+
+    if not dropped_times or not until_closing(booking.dated_times(Times.of(booking.hours))).times:
+        return schedule_of_booking(booking, today)
+    when, placements, unplaced = schedule_of_booking(booking)
+    placements = [RoomPlacement(room, until_closing(times)) for room, times in placements if until_closing(times).times]
+    unplaced = until_closing(unplaced) if unplaced and until_closing(unplaced).times else None
+    return Schedule(until_closing(when), placements, unplaced)
 
 
 def schedule_of_booking(booking: Booking, today: date | None = None) -> Schedule:

@@ -19,7 +19,7 @@ from projections.rooms.history.store import (
     RELEASED,
     RequestHistory,
 )
-from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.request_schedules import schedule_of_booking
 
 
 class EventTime(NamedTuple):
@@ -207,7 +207,7 @@ class RequestQuery:
             end = booking.step_at(booking.ended_seq)
             end_event = EndEvent(end.seq, end.ts_us, end.actor, end.reason)
         if booking.revision_seqs:
-            now = tuple(room for room, _ in schedule_of(self._history, booking.number, today=today).placements)
+            now = tuple(room for room, _ in schedule_of_booking(booking, today).placements)
         is_answered = booking.confirmed_seq or state in (REJECTED, EXPIRED)
         return RequestLifecycle(
             number=booking.number,

@@ -108,6 +108,13 @@ def test_day_has_the_same_classes_before_and_after_it_has_passed(tmp_path, monke
     assert site.classes("A1", "2027-03-08") == [("algebra", 15), ("moved", None)]
 
 
+def test_page_of_a_booking_names_only_the_dates_on_which_it_met(tmp_path):
+    campus = UpgradedCampus()
+    [booking] = campus.history().bookings_with_id("algebra")
+    close_at(campus, "2027-03-10 12:00")
+    assert "Mon 8:00–10:00, February 22 to March 8" in Site(campus, tmp_path).text(f"/solicitudes/{booking.number}")
+
+
 @pytest.mark.parametrize(("time", "has_met"), [("2027-02-01 12:00", False), ("2027-03-10 12:00", True)])
 def test_pages_and_calendar_have_no_later_meeting(tmp_path, monkeypatch, time, has_met):
     campus = UpgradedCampus()
