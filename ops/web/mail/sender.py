@@ -76,7 +76,8 @@ class MailSender:
         """The first and last event so far of the range that follows the saved one."""
         self._saved_at_s = float("-inf")
         """When this process last saved a position (monotonic clock)."""
-        self._deferred_since_s: dict[str, float] = {}
+        self._deferred_since_s: dict[tuple[object, ...], float] = {}
+        """When the relay first refused each message that is still being retried."""
 
     @property
     def oldest_unsent_s(self) -> float:
@@ -219,21 +220,21 @@ class MailSender:
 
     async def _send_message(self, relay: Relay, position: MailPositionSaved, recipient: str, draft: Draft) -> bool:
         """Send one message and count its result. Return False if it must be tried again. Raises MailError."""
+        identity = position.cluster_id, position.first_seq, position.last_seq, recipient
         result = NO_ADDRESS
         if draft.address is None:
             _logger.warning("could not send mail to %s: the name gives no valid address; check mail.domain", recipient)
         else:
-            identity = position.cluster_id, position.first_seq, position.last_seq, recipient
             try:
                 await _call_in_thread(relay.send, build_message(self._mail, draft, identity))
                 result = SENT
             except MessageRefused as error:
-                since_s = self._deferred_since_s.setdefault(recipient, time.monotonic())
+                since_s = self._deferred_since_s.setdefault(identity, time.monotonic())
                 if error.is_temporary and time.monotonic() - since_s < PATIENCE * self._quiet_s:
                     return False
                 _logger.warning("could not send mail to %s: the relay answered %s", draft.address, error)
                 result = REFUSED
-        self._deferred_since_s.pop(recipient, None)
+        self._deferred_since_s.pop(identity, None)
         self.results[result] += 1
         return True
 
