@@ -16,6 +16,7 @@ from tests.mail_campus import ARTS, MAIL_SETTINGS, SCIENCE, MailCampus, write_co
 from tests.mail_server import DROP, mail_server
 from tests.process.running_cluster import metrics, wait_for
 from tests.web.in_process import in_process_cluster
+from tests.web.requesters import linked_requester
 from tests.web.site import Site
 
 MAILBOXES = f'faculties = {{1 = "{SCIENCE}", 2 = "{ARTS}"}}'
@@ -74,8 +75,11 @@ def test_request_approval_and_closure_give_one_message_each(campus, server):
     assert "Nogal instead of Ceiba\n" in closure.get_content()
     assert len({message["Message-ID"] for message in server.messages}) == 4
     assert campus.metric("aulario_pending_requests") == pending_count
-    [path] = [line.partition("example.edu")[2] for line in request.get_content().splitlines() if "https" in line]
-    assert "Cálculo, defensa" in Site(campus.cluster).browse(path).text("h1")
+    site = Site(campus.cluster)
+    for message, client in ((request, site.browse("/")), (closure, linked_requester(site, "Ana"))):
+        [path] = [line.partition("example.edu")[2] for line in message.get_content().splitlines() if "https" in line]
+        client.goto(path)
+        assert "Cálculo, defensa" in client.text("h1")
 
 
 def test_import_that_moves_500_bookings_gives_each_faculty_one_message(campus, server, tmp_path):
