@@ -116,7 +116,7 @@ def test_rolled_back_server_stops_on_a_checkpoint_from_any_peer(
     last = stderr.splitlines()[-1]
     assert code == INTEGRITY, last
     assert "rolled back" in last and "kept by another node" in last and "aulario init" in last
-    assert '"leading"' not in stderr, "it never led"
+    assert "as primary" not in stderr, "it never led"
 
 
 def test_up_starts_without_a_rolled_back_server_and_prints_working_repair_commands(
@@ -164,7 +164,7 @@ def test_r17_witness_with_an_old_register_stops_when_a_server_contacts_it(stoppe
     last = stderr.splitlines()[-1]
     assert (code, "Traceback" in stderr) == (INTEGRITY, False), stderr
     assert "server b knows epoch " in last and str(directory / "witness") in last and "older copy" in last
-    assert '"leading"' not in (tmp_path / "b.stderr").read_text(), "it never led"
+    assert "as primary" not in (tmp_path / "b.stderr").read_text(), "it never led"
     _assert_rebuilt_register_works(directory)
 
 
