@@ -68,7 +68,7 @@ class WebApp:
 
     folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
     running      context manager entered before the first request is served and exited after the last
-    search       path of a search page that takes `?q=`, linked from error pages
+    search       path of a search page that takes `?q=`, for the field in the header
     read_seq     returns the sequence number of the last event that the pages reflect
     own_people   path prefix under which this application does its own authentication
     public       path under which its pages need no sign-in
@@ -172,7 +172,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         zone                 the name of the time zone
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
         asked_for            the query parameters
-        navigation, state, place, language, here, search     used by base.html
+        navigation, state, place, language, here, search_path     used by base.html
     """
     site: SiteContext = request.app.state.site
     texts = translations_for(request)
@@ -197,7 +197,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "language": texts.language,
         "languages": LANGUAGES,
         "here": sessions.path_and_query(request.url),
-        "search": next((part.search for part in site.parts if part.search), None),
+        "search_path": next((part.search for part in site.parts if part.search), None),
     }
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 

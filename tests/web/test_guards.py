@@ -111,7 +111,7 @@ def test_invalid_input_in_any_form_field_causes_no_server_error(visit: Visitor) 
 @pytest.mark.parametrize("path", ["/registro?evento=0", "/registro?evento=x", f"/registro?evento={'9' * 5000}", "/x"])
 def test_not_found_page_has_a_search_field(browse, path):
     page = browse(path)
-    assert page.count("main input[type=search]") == 1
+    assert page.count("header input[type=search]") == 1
     assert ("no existe" if "evento" in path else "Página no encontrada") in page.text("h1")
 
 

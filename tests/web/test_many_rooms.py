@@ -77,7 +77,7 @@ def test_room_map_works_with_the_maximum_number_of_rooms(university: University,
     university.allocate("Química", 500)
     expect(page.locator("#plan .room.taken")).to_have_count(MOST + 500)
 
-    page.get_by_role("searchbox").fill("quimica")
+    page.locator("main [type=search]").fill("quimica")
     expect(page.locator("#plan .room:not(.away)")).to_have_count(500)
     page.keyboard.press("Enter")
     expect(page.locator("#detail")).to_contain_text("Química")

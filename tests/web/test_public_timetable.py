@@ -166,7 +166,12 @@ def test_pages_and_searches_do_not_depend_on_hidden_details(site, tmp_path):
     searches = ["Zebra", "Dr Zebra", "School of Zebra", "Zebra held", "Zebra denied", "Zebra-algebra", "77", "e"]
     probes = [
         f"{path}?fecha={DAY}&{name}={text}"
-        for path, names in (("/horario", ["q"]), ("/horario/semana", ["de", "programa", "docente"]))
+        for path, names in (
+            ("/horario", ["q"]),
+            ("/horario/buscar", ["q"]),
+            ("/horario/semana", ["de", "programa", "docente"]),
+            ("/horario/semana.ics", ["programa", "grupo"]),
+        )
         for name in names
         for text in searches
     ]

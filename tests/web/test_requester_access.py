@@ -25,6 +25,8 @@ ALLOWED = {
     "GET /sesion",
     "GET /aulas",
     "GET /aulas/semana",
+    "GET /aulas/semana.ics",
+    "GET /aulas/buscar",
     "GET /pedir/aula",
     "POST /pedir/aula",
     "GET /pedir/aula/espera",
@@ -53,6 +55,8 @@ WITHOUT_SESSION = {
     "GET /horario",
     "GET /horario/",
     "GET /horario/semana",
+    "GET /horario/semana.ics",
+    "GET /horario/buscar",
     "GET /horario/{rest:path}",
     "POST /horario/idioma",
 }

@@ -30,13 +30,13 @@ def ask(site: Site, program: str, name: str) -> None:
 def test_command_line_request_updates_an_open_room_map(site: Site, visit: Visitor) -> None:
     page = visit("/aulas?aula=B01-C01")
     expect(page.locator("#live")).to_have_text("En vivo")
-    page.get_by_role("searchbox").focus()
+    page.locator("main [type=search]").focus()
     ask(site, "Biología", "t3")
     expect(page.locator("#plan .room.taken")).to_have_count(18)
     expect(page.locator("#plan").get_by_title("Biología")).to_have_count(9)
     expect(page.locator("#summary")).to_have_text("Quedan libres 366 salones y 56 laboratorios.")
     expect(page.locator("[data-state=taken]")).to_have_text("18 ocupadas")
-    expect(page.get_by_role("searchbox")).to_be_focused()
+    expect(page.locator("main [type=search]")).to_be_focused()
 
 
 def test_selected_room_details_update_live_while_the_map_is_filtered_by_hour(site: Site, visit: Visitor) -> None:
@@ -66,7 +66,7 @@ def test_room_detail_shows_current_and_earlier_holders(browse, visit):
 
 def test_search_and_filter_survive_a_reload(visit: Visitor) -> None:
     page = visit("/aulas")
-    page.get_by_role("searchbox").fill("quimica")
+    page.locator("main [type=search]").fill("quimica")
     matching_rooms = page.locator("#plan .room:not(.away)")
     expect(matching_rooms).to_have_count(9)
     expect(page.locator("#summary")).to_have_text("No queda ninguna aula libre.")
@@ -76,7 +76,7 @@ def test_search_and_filter_survive_a_reload(visit: Visitor) -> None:
     expect(matching_rooms).to_have_count(9)
     page.reload()
     expect(matching_rooms).to_have_count(9)
-    expect(page.get_by_role("searchbox")).to_have_value("quimica")
+    expect(page.locator("main [type=search]")).to_have_value("quimica")
     expect(page.locator("#summary")).to_have_text("No queda ninguna aula libre.")
 
 
@@ -113,7 +113,7 @@ def test_map_table_and_csv_have_the_same_room_counts(browse):
 
 def test_the_rooms_of_one_building_can_be_printed(visit: Visitor) -> None:
     page = visit("/aulas")
-    page.get_by_role("searchbox").fill("b02")
+    page.locator("main [type=search]").fill("b02")
     expect(page.locator("[data-state=free]")).to_have_text("44 libres")
     page.get_by_role("link", name="Ver como tabla").click()
     expect(page.locator("#rooms tbody tr")).to_have_count(44)

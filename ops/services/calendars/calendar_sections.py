@@ -70,6 +70,7 @@ def select_sections(
     room: str | None = None,
     building: str | None = None,
     program: str | None = None,
+    section: str | None = None,
 ) -> TermSections:
     """Return a term's confirmed sections, and the released ones that have met, optionally filtered.
 
@@ -89,7 +90,8 @@ def select_sections(
     sections = tuple(
         _build_calendar_section(booking)
         for booking in _bookings_with_meetings(history, term_history, positions)
-        if program is None or program in _program_names(booking)
+        if (program is None or program in _program_names(booking))
+        and (section is None or section in (*booking.registered_names, *booking.requirements.further_names))
     )
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 

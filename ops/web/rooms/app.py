@@ -37,7 +37,7 @@ from ops.web.rooms.pages.bookings import (
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
-from ops.web.rooms.views.links import BOOKING_PATH
+from ops.web.rooms.views.links import BOOKING_PATH, SEARCH_PATH
 from ops.web.server import NavigationEntry, WebApp
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
@@ -121,7 +121,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         running=lifespan,
         freshness=lambda: _follower_freshness(follower),
         read_seq=lambda: follower.history.seq,
-        search="/aulas",
+        search=SEARCH_PATH,
         own_people=FEED_PATH,
         public=public_timetable.PATH if config.web.public_timetable else None,
     )

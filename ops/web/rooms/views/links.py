@@ -9,6 +9,10 @@ from urllib.parse import quote_plus
 
 BOOKING_PATH: Final = "/pedir/aula"
 MEETING_PATH: Final = "/reunion"
+SEARCH_PATH: Final = "/aulas/buscar"
+
+ROOM, PROGRAM, SECTION, BUILDING, INSTRUCTOR = "aula", "programa", "grupo", "edificio", "docente"
+"""The query parameters that select whose schedule is shown."""
 RULES_PATH: Final = "/periodos/reglas"
 
 

@@ -1,4 +1,4 @@
-"""/aulas and /aulas/semana for requesters: the public timetable, with links to ask for its free times."""
+"""/aulas for requesters: the public timetable, with links to ask for its free times."""
 
 from __future__ import annotations
 
@@ -11,15 +11,24 @@ from starlette.routing import BaseRoute, Route
 from nodes.config.cluster import ClusterConfig
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
+from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
+from ops.web.rooms.pages.schedules.public_timetable import ScheduleView
+from ops.web.rooms.pages.schedules.search import render_search_page
+from ops.web.rooms.views.links import SEARCH_PATH
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
 
 def build_routes(config: ClusterConfig, history: RequestHistory, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
-    async def show_day(request: Request) -> Response:
-        return render_day_page(request, history, map_builder, signed_in_audience(request, config))
+    def build_route(path: str, view: ScheduleView) -> Route:
+        async def serve_view(request: Request) -> Response:
+            return view(request, history, map_builder, signed_in_audience(request, config))
 
-    async def show_week(request: Request) -> Response:
-        return render_week_page(request, history, map_builder, signed_in_audience(request, config))
+        return Route(path, serve_view)
 
-    return [Route("/aulas", show_day), Route("/aulas/semana", show_week)]
+    return [
+        build_route("/aulas", render_day_page),
+        build_route("/aulas/semana", render_week_page),
+        build_route("/aulas/semana.ics", render_calendar_file),
+        build_route(SEARCH_PATH, render_search_page),
+    ]

@@ -1,4 +1,4 @@
-"""One week of a room, course, section or instructor with its real dates, and the search for them."""
+"""One week of a room, course, section or instructor with its real dates."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
-from es.name_validation import fold_for_search
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
+from ops.web.rooms.pages.schedules.search import render_search_page
+from ops.web.rooms.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION
 from ops.web.rooms.views.schedule_blocks import (
     SYMBOLS,
     Audience,
@@ -26,21 +27,15 @@ from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_conte
 from ops.web.server import render_template, translations_for
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.timetable import (
-    course_titles,
     instructor_requests,
     program_requests,
     requests_by_section_name,
 )
 
-ROOM, PROGRAM, SECTION, BUILDING, INSTRUCTOR = "aula", "programa", "grupo", "edificio", "docente"
-"""The query parameters that select whose schedule is shown."""
-
-SUGGESTIONS_MAX: Final = 60
 LANES_MAX: Final = 3
 """With more simultaneous meetings than this, each day is drawn as a list."""
 
@@ -49,14 +44,6 @@ class DayColumn(NamedTuple):
     day: date
     blocks: Sequence[Block]
     note: str
-
-
-class Suggestion(NamedTuple):
-    """A schedule that a search found. `kind` is its query parameter."""
-
-    kind: str
-    name: str
-    title: str = ""
 
 
 def render_week_page(
@@ -71,11 +58,11 @@ def render_week_page(
     `corrections_for` returns the corrections that the viewer may apply to a room in a term.
     """
     translate, params = translations_for(request), request.query_params
-    context = schedule_context(request, history, map_builder, audience)
     kinds = (ROOM, PROGRAM, SECTION) if audience.is_public else (ROOM, PROGRAM, SECTION, INSTRUCTOR)
     kind = next((kind for kind in kinds if params.get(kind)), None)
     if kind is None:
-        return _render_search_page(request, history, context)
+        return render_search_page(request, history, map_builder, audience)
+    context = schedule_context(request, history, map_builder, audience)
     name, schedule, week = params[kind], context.schedule, _week_dates(context)
     room = next((room for room in schedule.catalog.current_rooms if kind == ROOM and room.id == name), None)
     if room is not None:
@@ -207,40 +194,3 @@ def _arrange_in_lanes(blocks: Sequence[Block]) -> list[Block]:
         for index in group:
             placed[index] = placed[index]._replace(lanes=lanes)
     return placed
-
-
-def _render_search_page(request: Request, history: RequestHistory, context: ScheduleContext) -> Response:
-    """Redirect to the schedule with the name in `de`, or list the names and titles that contain it."""
-    audience, term = context.builder.audience, context.schedule.term
-    text = " ".join(request.query_params.get("de", "").split())
-    rooms = sorted(context.schedule.catalog.current_rooms, key=lambda room: name_sort_key(room.id))
-    subjects = [Suggestion(ROOM, room.id) for room in rooms]
-    if text:
-        courses = course_titles(history, term, with_held=not audience.is_public)
-        subjects += [Suggestion(PROGRAM, *course) for course in courses.items()]
-        sections = sorted(requests_by_section_name(history, term).keys() - courses.keys(), key=name_sort_key)
-        subjects += [Suggestion(SECTION, name) for name in sections]
-        subjects += [Suggestion(BUILDING, name) for name in dict.fromkeys(room.building for room in rooms)]
-    if text and not audience.is_public:
-        subjects += [Suggestion(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]
-
-    def schedule_url(subject: Suggestion) -> str:
-        path = audience.day_path if subject.kind == BUILDING else audience.week_path
-        return context.url(path, None, **{subject.kind: subject.name})
-
-    wanted = search_key(text)
-    found = [subject for subject in subjects if wanted in search_key(f"{subject.name} {subject.title}")]
-    matches = [subject for subject in found if search_key(subject.name) == wanted]
-    # Names such as `A-11` and `A1-1` differ only in what the search ignores.
-    exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
-    if exact or len(matches) == 1:
-        return RedirectResponse(schedule_url((exact or matches)[0]), 303)
-    return render_template(
-        request,
-        "rooms/week_search.html",
-        audience=audience,
-        context=context,
-        typed=text,
-        suggestions=[(subject, schedule_url(subject)) for subject in found[:SUGGESTIONS_MAX]],
-        omitted=max(len(found) - SUGGESTIONS_MAX, 0),
-    )

@@ -1,4 +1,4 @@
-"""/horario: the day grid and the dated week for visitors who have not signed in, if `[web] public_timetable` is set.
+"""/horario: the day grid, the dated week and the search for visitors, if `[web] public_timetable` is set.
 
 Everything that these pages need is under the same path, so that a proxy opens only that one.
 """
@@ -21,6 +21,8 @@ from ops.web import server
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
+from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
+from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.rooms.views.schedule_blocks import Audience
 from ops.web.sessions import preferred_language, set_language_cookie
 from ops.web.views.room_map import RoomMapBuilder
@@ -37,7 +39,7 @@ _FILES: Final = {
     "rooms/schedule.js": _ROOMS_STATIC / "schedule.js",
 }
 
-_View = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Response]
+ScheduleView = Callable[[Request, RequestHistory, RoomMapBuilder, Audience], Response]
 
 PAGES_MAX: Final = 128
 WAITING_MAX: Final = 256
@@ -47,7 +49,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     """Return the routes of the public timetable."""
     cache = ThrottledPageCache()
 
-    def build_cached_route(path: str, view: _View) -> Route:
+    def build_cached_route(path: str, view: ScheduleView) -> Route:
         async def serve_cached_view(request: Request) -> Response:
             status = follower.freshness()
             version = status.seq, status.is_live, time_zone.now().strftime("%F %R")
@@ -69,6 +71,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         build_cached_route(VISITORS.day_path, render_day_page),
         build_cached_route(f"{VISITORS.day_path}/", render_day_page),
         build_cached_route(VISITORS.week_path, render_week_page),
+        build_cached_route(f"{VISITORS.week_path}.ics", render_calendar_file),
+        build_cached_route(f"{PATH}/buscar", render_search_page),
         Route(f"{PATH}/idioma", set_language_cookie, methods=["POST"]),
         Route(PATH + "/{rest:path}", serve_static_or_404),
     ]

@@ -35,9 +35,11 @@ from ops.text.translations import Translations
 from ops.text.translations import format_local_date as day_of
 from ops.web.actions.commands import allowed_corrections, operator_principal
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.schedules.dated_week import BUILDING, PROGRAM, ROOM, render_week_page
+from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
+from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.rooms.views.links import BUILDING, PROGRAM, ROOM, SEARCH_PATH
 from ops.web.rooms.views.schedule_context import requested_day, requested_term
 from ops.web.rooms.views.week_grid import (
     GridColumn,
@@ -179,7 +181,14 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             **common_values,
         )
 
-    return [Route(PATH, show_week_page), *_build_download_routes(follower, map_builder)]
+    async def show_search_page(request: Request) -> Response:
+        return render_search_page(request, history, map_builder, signed_in_audience(request, config))
+
+    return [
+        Route(PATH, show_week_page),
+        Route(SEARCH_PATH, show_search_page),
+        *_build_download_routes(follower, map_builder),
+    ]
 
 
 def _filtered_meetings(
