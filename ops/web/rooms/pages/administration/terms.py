@@ -30,6 +30,7 @@ from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
+from ops.web.rooms.views.links import day_url
 from ops.web.rooms.views.localization import (
     import_error_in_words,
     redirect_with_refusal,
@@ -174,7 +175,7 @@ def build_routes(
         answer = await sender.send_admin_command(operator, command, note, person)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(request.url.path, answer, translations_for(request))
-        return RedirectResponse(f"/aulas?periodo={upload.term}", 303)
+        return RedirectResponse(day_url(upload.term, None), 303)
 
     async def show_close_term_form(request: Request) -> Response:
         name = request.query_params.get("periodo", "")
