@@ -52,7 +52,8 @@ class _ConfiguredIds(ProgramRegistry):
 
 class _DirectCore(FacultyCore):
     def _build_reserve(self, transaction_id: str, program_id: int, request: ProgramRequest) -> Reserve:
-        return super()._build_reserve(transaction_id, program_id, request)._replace(by_name=True)
+        reserve = super()._build_reserve(transaction_id, program_id, request)
+        return reserve._replace(by_name=True, over_capacity=request.over_capacity)
 
 
 class DirectClient:

@@ -48,6 +48,7 @@ FOR_OWN_FACULTY = {
     "release": Attempt("POST", "/solicitudes/{booking}/liberar", "motivo=test"),
     "dismiss": Attempt("POST", "/solicitudes/{denied}/descartar"),
     "take an offer": Attempt("POST", "/solicitudes/{denied}/oferta", "id={id}&oferta={offer}"),
+    "undo an offer": Attempt("POST", "/solicitudes/{taken_offer}/deshacer"),
     "amend": Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "amend by link": Attempt("GET", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "change hours": Attempt("POST", "/solicitudes/{booking}/horas", "cuando=TH 08:00-10:00"),
@@ -132,6 +133,10 @@ class Scene(dict):
 
     def _offer(self):
         return re.search(r'name="oferta" value="(\w+)"', self._operator.page(f"/solicitudes/{self['denied']}"))[1]
+
+    def _taken_offer(self):
+        reply = self._operator.post(f"/solicitudes/{self['denied']}/oferta", id=str(uuid4()), oferta=self["offer"])
+        return re.search(r"\d+", reply.headers["Location"])[0]
 
     def _cancelled(self):
         carry_out(self._operator, FOR_OWN_FACULTY["cancel a meeting"], self)

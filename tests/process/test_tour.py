@@ -29,6 +29,7 @@ def follow_the_suggestions(page):
     page.goto("/hoy")
     page.click("Place a class")
     page.click(page.find("#remedies button"))
+    page.submit()
     assert page.text("h1").startswith("Cátedra de Paz 01 in ")
 
     page.goto("/hoy")

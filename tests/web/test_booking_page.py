@@ -169,9 +169,10 @@ def test_freed_room_is_offered_and_the_row_keeps_its_booking(site, browse, term,
     page.click("Find a room")
     second_tab = browse(page.url, language="en")
     page.click(f"Book {term}-2")
+    page.submit()
     assert page.text("h1") == f"Biology A in {term}-2"
     assert meetings(page)[0] == f"October 20 10:00–12:00 {term}-2"
-    assert "from an imported file" in page.text(".story")
+    assert "An earlier request was denied" in page.text(".story")
     second_tab.click(f"Book {term}-2")
     assert "no longer available" in second_tab.text("[role=alert]")
     assert "Biology" not in browse(f"/hoy?periodo={term}").text("#decide")
@@ -189,6 +190,7 @@ def test_freed_room_is_offered_in_the_afternoon_although_it_was_taken_that_morni
     assert f"{term}-2 is free now" in page.text("#decide")
     page.click("Find a room")
     page.click(f"Book {term}-2")
+    page.submit()
     assert meetings(page)[0] == f"October 21 10:00–12:00 {term}-2"
     site.run("audit", "check")
 
@@ -228,6 +230,7 @@ def test_other_time_is_booked_and_stays_when_the_list_is_imported_again(site, br
     page = browse(f"/hoy?periodo={term}", language="en")
     page.click("Find a room")
     page.click(page.find("#remedies li", "Monday 10:00").find("button"))
+    page.submit()
     assert page.text("#meeting-title") == "Monday, October 19, 10:00–12:00"
     before = site.rows("allocations", "--term", term)
     import_list(content)
@@ -253,6 +256,7 @@ def test_remaining_dates_of_a_denied_event_are_booked_once(site, book, browse, t
     book("Rival", "Oct 6 10-12", "--seats", 90)
     page = book("Workshop", "Oct 6 10-12, Oct 20 10-12, Oct 28 10-12", "--seats", 90, code=1)
     page.click(f"Book {term}-2")
+    page.submit()
     assert [text[:10] for text in meetings(page)] == ["October 20", "October 28"]
     assert "Workshop" not in browse(f"/hoy?periodo={term}").text("#decide")
 

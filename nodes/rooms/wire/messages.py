@@ -55,12 +55,13 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields("planned", later=[("planned_only",), ("attribution",)])
+@added_fields("planned", later=[("planned_only",), ("attribution",), ("over_capacity",)])
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
     If `term` is None, the faculty uses its configured term. If `transaction_id` is None, the faculty generates one.
     `planned` is the id of the room that a plan or a user chose for the request; see `Reserve` for `planned_only`.
+    Only a `DirectClient` sends `over_capacity`, because a faculty may not.
     """
 
     program: str
@@ -74,6 +75,7 @@ class ProgramRequest(NamedTuple):
     planned: str | None = None
     planned_only: bool = False
     attribution: Attribution | None = None
+    over_capacity: bool = False
 
 
 class Receipt(NamedTuple):

@@ -10,10 +10,11 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes, times_on
-from projections.rooms.domain.meeting_times import Hours, is_weekly
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import unplaced_times
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
@@ -68,7 +69,7 @@ class ScheduledMeeting(NamedTuple):
     @property
     def is_single_date(self) -> bool:
         """Whether it was booked for particular dates and not as a weekly series."""
-        return _is_single_date(self.requirements)
+        return is_single_date(self.requirements)
 
     @property
     def is_over_capacity(self) -> bool:
@@ -249,7 +250,7 @@ class _TermSchedule:
             ]
             for slot in slots:
                 if slot not in seen and (
-                    _is_single_date(versions[index].requirements) or self._needs_change_notice(booking, slot, day)
+                    is_single_date(versions[index].requirements) or self._needs_change_notice(booking, slot, day)
                 ):
                     when = Occurrence(day, *slot[1:])
                     former_rooms = {position for position, start, _ in slots if start == when.start}
@@ -301,12 +302,6 @@ def _requested_times_on(calendar: TermCalendar | None, hours: Hours, day: date) 
 @lru_cache(maxsize=1_024)
 def _occurrences(hours: Hours, calendar: TermCalendar | None) -> frozenset[Occurrence]:
     return frozenset(DatedTimes(Times.of(hours), hours, calendar).occurrences())
-
-
-def _is_single_date(requirements: Requirements) -> bool:
-    if is_weekly(requirements.times):
-        return False
-    return bool(requirements.dates) or requirements.weeks.bit_count() == 1
 
 
 def _time_sort_key(meeting: ScheduledMeeting) -> tuple[int, int, int]:

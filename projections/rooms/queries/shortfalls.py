@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.meeting_times import Hours, without_weeks
-from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -256,9 +255,6 @@ class _Remedies:
         )
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
-        rules = self._history.rules(self._parameters.term)
-        if rules is not None and rules.hours and Times.of(requirements.hours) - Times.of(rules.hours):
-            return None  # outside the opening hours
         free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(requirements.hours))
         return next(iter(self._choose_rooms(requirements, free_mask)), None)
 

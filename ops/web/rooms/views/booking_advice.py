@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import date
-from typing import NamedTuple
+from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
 from nodes.rooms import principals
@@ -21,15 +21,20 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts, witho
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import dated_span_text
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.queries.pending_decisions import denial_replaced_by, replacement_of
 from projections.rooms.queries.request_schedules import Schedule
 from projections.rooms.queries.requests import RequestLifecycle
-from projections.rooms.queries.shortfalls import Remedy, RemedyKind
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind, smaller_rooms_for
 from projections.rooms.queries.upcoming import first_remaining_day
+
+BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS)
+"""The remedies that a button books. Doing without a feature is only advice: it changes what the class needs."""
 
 
 class Offer(NamedTuple):
-    """A remedy in words. The user takes it by posting `key` or by following `url`; both are empty if they may not."""
+    """A remedy in words. The user sends `key` or follows `url`; both are empty if they may not take it."""
 
     text: str
     action: str = ""
@@ -62,9 +67,38 @@ def build_remedy_offers(
             when = hours_in_words(without_weeks(remedy.hours), translate)
             url = url_with_query(f"{request_url(lifecycle.number)}/cambiar", {"cuando": when})
             yield Offer(text, translate("meeting.reschedule"), url=url)
+        elif remedy.kind not in BOOKABLE_KINDS:
+            yield Offer(text)
         else:
             action = translate("shortfall.book", count=len(remedy.rooms), room=remedy.rooms[0])
             yield Offer(text, action, key=remedy_form_key(remedy) if may_book else "")
+
+
+def placement_context(
+    history: RequestHistory, lifecycle: RequestLifecycle, person: SignedInUser | None
+) -> dict[str, Any]:
+    """Return the template values that link a denied request and the booking that took its place."""
+    booking, is_denied = history.booking_by_number(lifecycle.number), lifecycle.result == DENIED
+    offers_smaller_room = False
+    if is_denied and person is not None and person.operator is not None:
+        offers_smaller_room = bool(
+            smaller_rooms_for(history, booking.number, first_day_for_remedies(history, lifecycle))
+        )
+    may_change = person is not None and person.actor_for_faculty(lifecycle.faculty_id) is not None
+    denial = None if is_denied else denial_replaced_by(history, booking)
+    return {
+        "replacement": replacement_of(history, booking) if is_denied else None,
+        "offers_smaller_room": offers_smaller_room,
+        "replaced_denial": denial,
+        "may_undo_placement": denial is not None and may_change and may_undo_placement(history, booking),
+    }
+
+
+def may_undo_placement(history: RequestHistory, booking: Booking) -> bool:
+    """Return whether a booking was made by hand for a denied section, and has not changed since."""
+    last_step = booking.timeline()[-1]
+    is_unchanged = booking.state == CONFIRMED and last_step.seq == booking.confirmed_seq
+    return is_unchanged and not last_step.import_id and denial_replaced_by(history, booking) is not None
 
 
 def describe_room_problems(

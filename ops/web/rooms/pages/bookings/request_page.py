@@ -6,7 +6,6 @@ import time
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
-from uuid import uuid4
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -32,6 +31,7 @@ from ops.web.rooms.views.booking_advice import (
     build_remedy_offers,
     describe_room_problems,
     first_day_for_remedies,
+    placement_context,
     prefilled_form_url,
 )
 from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with_query
@@ -115,6 +115,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
             **_room_context(history, lifecycle, schedule, translate),
             **explanation_context(request, lifecycle, upcoming_schedule),
+            **placement_context(history, lifecycle, person),
             entries=entries,
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
             arrows=list(_sequence_diagram_arrows(lifecycle, translate)),
@@ -150,7 +151,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             "blocked": blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
             "more_blocked": shortfall.more_blocked,
             "offers": list(build_remedy_offers(lifecycle, remedies, person, translate)),
-            "offer_id": uuid4(),
             "ask_again": prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
         }
 
@@ -256,7 +256,8 @@ def booking_history_entries(
         describe_lifecycle_steps(history, number, translate, for_registrar=True), key=lambda step: step.seq
     ):
         entries[seq] = HistoryEntry(seq, history.ts_us(seq), [step.sentence for step in group])
-    if lifecycle.requirements.origin:
+    origin = history.booking_by_number(number, at=number).origin
+    if lifecycle.requirements.origin and not (origin and origin.room_counts):  # an offer only inherits its origin
         entries[number] = entries[number]._replace(notes=[translate("request.imported")])
     for step in history.booking_by_number(number).timeline():
         if step.kind == "Corrected":

@@ -1,0 +1,165 @@
+"""Offers for a denied section: their preview and undo, and rooms that are too small."""
+
+from __future__ import annotations
+
+from itertools import count
+
+import pytest
+
+SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
+NUMBERS = count(1)
+ROOMS = "Room,Building,Seats,Equipment\nA-1,A,48,\nA-2,A,120,projector\n"
+COURSES = "Faculty,Course,Students,Hours\n1,History,110,Tu 10-12\n1,Health,101,Tu 10-12\n"
+
+
+@pytest.fixture
+def term(site, tmp_path):
+    name = f"T{next(NUMBERS)}"
+    (tmp_path / "rooms.csv").write_text(ROOMS.replace("A", name))
+    site.run("term", "open", name, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("term", "dates", name, "2026-08-24", "2026-11-13", "--pause", "2026-11-02 Holiday")
+    return name
+
+
+@pytest.fixture
+def import_list(site, term, tmp_path):
+    def send(content=COURSES, code=1):
+        (tmp_path / "list.csv").write_text(content)
+        return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", code=code)
+
+    return send
+
+
+@pytest.fixture
+def open_denial(browse, term):
+    def open_page(*principals, language="en"):
+        page = browse(f"/hoy?periodo={term}", *principals, language=language)
+        page.click(page.find("#no_room-action"))
+        return page
+
+    return open_page
+
+
+def take_monday(page):
+    page.click(page.find("#remedies li", "Monday 10:00").find("button"))
+    page.submit()
+
+
+def test_preview_changes_nothing_and_names_the_meetings_that_are_booked(site, term, import_list, open_denial):
+    import_list()
+    before, page = site.rows("allocations", "--term", term), open_denial()
+    page.click(page.find("#remedies li", "Monday 10:00").find("button"))
+    assert page.texts("#effects li") == [
+        "It will meet on Monday 10:00–12:00 instead of Tuesday 10:00–12:00.",
+        "3 meetings: October 19 to November 9.",
+        "Its enrollment stays 101.",
+    ]
+    assert site.rows("allocations", "--term", term) == before
+    page.submit()
+    days = [text.partition(", ")[2].split(" 10:00")[0] for text in page.texts(".meeting-list a")]
+    assert days == ["October 19", "October 26", "November 9"]
+
+
+def test_offer_that_was_taken_after_its_preview_books_nothing(site, term, import_list, open_denial):
+    import_list()
+    page = open_denial()
+    page.click(page.find("#remedies li", "Monday 10:00").find("button"))
+    site.run("request", "Rival", 1, 0, "--faculty", 1, "--term", term, "--when", "Mo 10-12", "--seats", 99)
+    page.submit()
+    assert page.text("h1") == "Health has no room"
+    assert "Nothing was booked" in page.text("[role=alert]")
+
+
+@pytest.mark.parametrize("principals", [(), ("faculty:1", "program:1/*")])
+def test_undo_returns_the_section_to_today_and_the_list_still_matches(term, import_list, open_denial, principals):
+    import_list()
+    for _ in range(2):
+        page = open_denial(*principals)
+        take_monday(page)
+        assert "Health" not in page.get(f"/hoy?periodo={term}").text
+        page.click(page.find("#undo"))
+        page.submit()
+        assert "Health" in page.text("#no_room")
+    import_list()
+    take_monday(open_denial())
+    assert "2 unchanged" in import_list(code=0)
+
+
+def test_undo_keeps_the_meetings_that_took_place(site, browse, term, import_list, open_denial):
+    import_list()
+    page = open_denial()
+    take_monday(page)
+    site.cluster.set_time("2026-10-19 15:00")
+    page.click(page.find("#undo"))
+    page.submit()
+    assert "Health" in page.text("#no_room")
+    assert "Health" in browse(f"/aulas?periodo={term}&fecha=2026-10-19").text("#schedule")
+    assert "Health" not in browse(f"/aulas?periodo={term}&fecha=2026-10-26").text("#schedule")
+
+
+def test_denial_and_its_booking_lead_to_each_other(site, term, import_list, open_denial):
+    import_list()
+    first = open_denial()
+    site.run("request", "Health", 1, 0, "--faculty", 1, "--term", term, "--when", "Tu 9-11", "--seats", 101, code=1)
+    first.reload()
+    assert first.text("h1") == "Health was requested again"
+    first.click("Show the later request")
+    assert "9:00–11:00" in first.text(".lead")
+    page = open_denial()
+    page.click(page.find_all("#remedies button")[0])
+    page.submit()
+    assert "imported file" not in page.text(".story")
+    page.click("An earlier request was denied.")
+    assert page.text("h1") == "Health now has a room"
+    assert not (page.count("#remedies") or page.links("Dismiss"))
+    page.click("Show the booking")
+    assert page.text("h1") == f"Health in {term}-2"
+
+
+def test_no_offer_drops_seats_or_features(term, import_list, open_denial):
+    import_list("Faculty,Course,Students,Hours,Needs\n1,A,40,Tu 10-12,projector\n1,B,40,Tu 10-12,projector\n")
+    page = open_denial()
+    assert not page.find("#remedies li", "Do without projector").count("button")
+    assert f"{term}-1" not in " ".join(page.texts("#remedies button"))
+
+
+@pytest.mark.parametrize("students", [101, 500])
+def test_operator_books_a_room_that_is_too_small(site, browse, term, import_list, open_denial, students):
+    courses = COURSES.replace("101", str(students))
+    import_list(courses)
+    page = open_denial()
+    assert f"{term}-1" not in " ".join(page.texts("#remedies"))
+    page.click("Use a room that is too small…")
+    assert page.texts(".room-option") == [f"{term}-1 {students} students, 48 seats"]
+    page.check("[name=aula]")
+    page.submit()
+    assert f"{term}-1 has 48 seats for {students} students." in page.text("main")
+    assert f"{students} students, 48 seats" in browse(f"/hoy?periodo={term}", language="en").text("#over_capacity")
+    assert "2 unchanged" in import_list(courses, code=0)
+    site.run("audit", "check")
+
+
+def test_coordinator_may_not_book_a_room_that_is_too_small(term, import_list, open_denial):
+    import_list()
+    page = open_denial("faculty:1", "program:1/*")
+    assert not page.links("Use a room that is too small…")
+    assert page.post(f"{page.url}/oferta", {"id": term, "oferta": "menor", "aula": f"{term}-1"}).status == 403
+
+
+@pytest.mark.parametrize("language", ["es", "en"])
+def test_look(import_list, open_denial, check_look, language):
+    import_list()
+    page = open_denial(language=language)
+    denial_url = page.url
+    check_look(page, "denial")
+    page.click(page.find_all("#remedies button")[0])
+    check_look(page, "offer")
+    page.goto(f"{denial_url}/oferta?oferta=menor")
+    check_look(page, "offer-smaller-room")
+    page.check("[name=aula]")
+    page.submit()
+    check_look(page, "offer-taken")
+    page.click(page.find("#undo"))
+    check_look(page, "offer-undo")
+    page.goto(denial_url)
+    check_look(page, "denial-placed")
