@@ -164,6 +164,22 @@ def test_only_an_operator_creates_a_requesters_token(site):
     assert "aulario_" in ProxyClient(site, "registrar@example.edu").post("/sistema/programas", fields).text
 
 
+def test_a_requesters_token_has_its_name_questioned_and_ends_when_the_person_is_removed(site):
+    linked_requester(site, "tomas.rey@example.edu")
+    page, api = site.browse("/sistema/programas", language="en"), Api(site.cluster)
+    page.fill("#token-name", "tomas.rey")
+    page.uncheck('[value="auditor:local"]')
+    page.check("[value=requester]")
+    page.click("Create a token")
+    assert "tomas.rey@example.edu already exists" in page.text("#token-name-error")
+    page.click("Create a token")
+    token = page.value("#token")
+    assert api.call("GET", "/requests", token=token).status == 200
+    page.goto("/sistema/accesos?persona=Tomas.Rey")
+    page.click("Remove Tomas.Rey")
+    assert api.call("GET", "/requests", token=token).status == 401
+
+
 @pytest.mark.parametrize(
     "arguments",
     [

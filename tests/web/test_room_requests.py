@@ -346,7 +346,7 @@ def test_pages_are_accessible_and_fit_a_phone(site, check_look, room, language):
         lecturer.goto(path)
         return lecturer
 
-    lecturer, operator = linked_requester(site, f"ana.{language}@example.edu", language), site.browse("/")
+    lecturer, operator = linked_requester(site, f"ana.{language}@example.edu", language), client("operator", "/")
     series = ask(lecturer, room, "Seminario de tesis", repetir="semanal", personas="25")
     rejected = ask(lecturer, room, "Cine club", fecha="2026-08-27")
     pending = ask(lecturer, room, "Repaso para el parcial", fecha="2026-08-28", personas="30")
@@ -360,6 +360,7 @@ def test_pages_are_accessible_and_fit_a_phone(site, check_look, room, language):
         "my-booking": ("requester", series),
         "approvals": ("operator", operator.post("/solicitudes/respuestas", answer).url),
         "pending-request": ("operator", pending),
+        "terms": ("operator", "/periodos"),
         "term-rules": ("operator", f"/periodos/reglas?periodo={TERM}"),
     }
     for name, (person, path) in pages.items():

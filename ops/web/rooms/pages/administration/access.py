@@ -106,7 +106,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         if not (name := normalize_nfc(request.query_params.get("persona", ""))):
             return render_access_page(request)
         grants = get_site_context(request).people.grants.list_valid_grants()
-        own = [grant for grant in grants if _is_link_of_person(grant, name)]
+        own = [grant for grant in grants if _signs_in_person(grant, name)]
         created = [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own]
         similar_names = find_other_spellings(name, [grant.name for grant in grants if grant.kind == LINK])
         has_acted = any(is_same_person(known, name) for known in known_people(history))
@@ -119,7 +119,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
             # The person's page shows what remains, including anything that they created while the form was open.
             return _revoke_selected_grants(
-                request, lambda grant: _is_link_of_person(grant, name) or grant.id in selected, persona=name
+                request, lambda grant: _signs_in_person(grant, name) or grant.id in selected, persona=name
             )
         if "revoca" in form:
             return _revoke_selected_grants(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
@@ -162,14 +162,15 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
 
     def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:
-            return create_token(request, str(form.get("nombre", "")).strip(), list(map(str, form.getlist("como"))))
+            name = normalize_nfc(str(form.get("nombre", "")).strip())
+            return create_token(request, name, list(map(str, form.getlist("como"))), form.get("confirmado") == name)
         people = get_site_context(request).people
         named = tokens.find_tokens_by_name(people, str(form["revoca"]))
         if named and not any(token in named for token in _manageable_grants(_require_user(request), people)):
             raise HTTPException(403)
         return _revoke_selected_grants(request, lambda grant: grant in named)
 
-    def create_token(request: Request, name: str, chosen: list[str]) -> Response:
+    def create_token(request: Request, name: str, chosen: list[str], is_confirmed: bool) -> Response:
         person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
         grantable = _grantable_principals(person)
         if not grantable.keys() >= set(chosen):
@@ -178,6 +179,9 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             return render_access_page(
                 request, 400, token_name=name, chosen=[], errors={"como": translate("tokens.no_principal")}
             )
+        if str(principals.REQUESTER) in chosen and not is_confirmed and (similar := similar_account(people, name)):
+            errors = {"token": translate("access.similar_account", name=name, similar=similar)}
+            return render_access_page(request, 400, token_name=name, chosen=chosen, errors=errors, questioned=name)
         try:
             token = tokens.create_token(people, name, [grantable[text] for text in chosen], person)
         except tokens.TokenRefused as error:
@@ -210,8 +214,9 @@ def _revoke_selected_grants(request: Request, is_selected: Callable[[Grant], boo
     return RedirectResponse(url.include_query_params(**query), 303)
 
 
-def _is_link_of_person(grant: Grant, name: str) -> bool:
-    return grant.kind == LINK and is_same_person(grant.name, name)
+def _signs_in_person(grant: Grant, name: str) -> bool:
+    """Return whether a grant is the person's link, or a requester's token, which also bears a person's name."""
+    return (grant.kind == LINK or principals.REQUESTER in grant.keys) and is_same_person(grant.name, name)
 
 
 def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant]:

@@ -44,18 +44,10 @@ PATH: Final = "/periodos/fechas"
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the page that edits a term's dates."""
 
-    def require_editable_term(request: Request) -> str:
-        if operator_principal(current_user(request)) is None:
-            raise HTTPException(403)
-        term = request.query_params.get("periodo", map_builder.default_term)
-        if term not in map_builder.terms():
-            raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
-        return term
-
     async def show_dates_form(
         request: Request, error: str | None = None, form_values: FormData | None = None, blocking: int | None = None
     ) -> Response:
-        term, translate = require_editable_term(request), translations_for(request)
+        term, translate = require_editable_term(request, map_builder), translations_for(request)
         calendar = map_builder.calendar(term)
         breaks = [
             (term_break, date_range_in_words(term_break.first, term_break.last, translate))
@@ -83,7 +75,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 
     async def save_dates(request: Request) -> Response:
         term, form, translate, person = (
-            require_editable_term(request),
+            require_editable_term(request, map_builder),
             await read_form(request),
             translations_for(request),
             current_user(request),
@@ -111,6 +103,16 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
     return [Route(PATH, show_dates_form), Route(PATH, save_dates, methods=["POST"])]
+
+
+def require_editable_term(request: Request, map_builder: RoomMapBuilder) -> str:
+    """Return the term in the query string. Raises HTTPException unless it exists and the user is an operator."""
+    if operator_principal(current_user(request)) is None:
+        raise HTTPException(403)
+    term = request.query_params.get("periodo", map_builder.default_term)
+    if term not in map_builder.terms():
+        raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
+    return term
 
 
 def _booking_url(request: Request) -> str:

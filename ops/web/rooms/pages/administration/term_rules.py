@@ -18,11 +18,12 @@ from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import Res
 from ops.services.term_rules import format_opening_hours, parse_opening_hours
 from ops.text.translations import Translations
-from ops.web.actions.commands import CommandSender, operator_principal
+from ops.web.actions.commands import CommandSender
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import has_courses
+from ops.web.rooms.pages.administration.term_dates import require_editable_term
 from ops.web.rooms.views.links import RULES_PATH, url_with_query
 from ops.web.rooms.views.localization import refusal_in_words
 from ops.web.server import render_template, translations_for
@@ -49,14 +50,6 @@ _ROOM_LISTS: Final = ("request_rooms", "without_approval")
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
     history = follower.history
 
-    def require_term(request: Request) -> str:
-        if operator_principal(current_user(request)) is None:
-            raise HTTPException(403)
-        term = request.query_params.get("periodo", map_builder.default_term)
-        if term not in map_builder.terms():
-            raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
-        return term
-
     def render_form(request: Request, term: str, values: Mapping[str, str], errors: Mapping[str, str]) -> Response:
         return render_template(
             request,
@@ -72,12 +65,16 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         )
 
     async def show_form(request: Request) -> Response:
-        term = require_term(request)
+        term = require_editable_term(request, map_builder)
         return render_form(request, term, _form_values(history.rules(term) or _propose_rules(history, term)), {})
 
     async def save_rules(request: Request) -> Response:
-        term, form, person = require_term(request), await read_form(request), current_user(request)
-        assert person is not None and person.operator is not None, "checked by require_term"
+        term, form, person = (
+            require_editable_term(request, map_builder),
+            await read_form(request),
+            current_user(request),
+        )
+        assert person is not None and person.operator is not None, "checked by require_editable_term"
         translate = translations_for(request)
         values = {name: clean_text(str(form.get(name, ""))) for name in TermRules._fields}
         fields, errors = _parse_form(values, map_builder.catalog(term), translate)
