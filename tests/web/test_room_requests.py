@@ -197,7 +197,7 @@ def test_a_requester_sees_and_changes_nothing_of_other_people(site, lecturer, co
         f"/aulas?{day}", f"/aulas?{day}&q=ecret", f"/aulas?{day}&vista=mapa&aula={room}", "/aulas?fecha=2026-08-27",
         f"/aulas/semana?{day}&aula={room}", f"/aulas/semana?{day}&aula={room}&vista=tipica", "/aulas/semana?de=ecret",
         f"/aulas/semana?{day}&programa=(requests)", f"/pedir/aula?{day}&desde=14:00&aula={room}", "/solicitudes",
-        pending, approved,
+        "/aulas/buscar?q=ecret", f"/aulas/buscar?q={room}&{day}", pending, approved,
     ):  # fmt: skip
         assert "secret" not in lecturer.get(path).text.lower(), path
         assert "secret" not in lecturer.get(path, {"Aulario-Refresh": "1"}).text.lower(), path
@@ -307,12 +307,14 @@ def test_a_new_term_is_proposed_the_last_rules_and_is_hidden_while_it_is_prepare
         "?fecha=2027-01-18",
         f"?periodo={TERM}&fecha=2027-01-18",
         "/semana?programa=Draft+course",
+        "/buscar?q=Draft",
+        "/buscar?q=Draft&periodo=2027-1",
     )
     for path in (prefix + rest for prefix in ("/aulas", "/horario") for rest in paths):
         response = lecturer.get(path)
         assert response.status == 404 or ("Draft course" not in response.text and "2027-1" not in response.text), path
     lecturer.goto("/pedir/aula?periodo=2027-1&fecha=2027-01-18")
-    assert lecturer.find("[name=periodo]")["value"] == TERM
+    assert lecturer.find("#booking [name=periodo]")["value"] == TERM
 
     operator.check("[value=everyone]")
     operator.submit()
