@@ -58,11 +58,10 @@ def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say from which day an import applies, or return "" if it applies to the whole term."""
     if preview.is_term_over:
         return translate("plan.term_over")
-    return (
-        ""
-        if preview.first_day is None
-        else translate("plan.from_today", day=date_in_words(preview.first_day, translate))
-    )
+    if preview.first_day is None:
+        return ""
+    key = "plan.past_locked" if preview.options.is_past_locked else "plan.from_today"
+    return translate(key, day=date_in_words(preview.first_day, translate))
 
 
 def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:

@@ -73,6 +73,14 @@ def describe_lifecycle_steps(
         # `signed` sentences do not name who acted, so they end with the person.
         signed, others = [], []
         match step.kind:
+            case "Reserved" if booking.owner:
+                signed = [translate("story.request_sent", room=rooms[0])]
+            case "Confirmed" if booking.owner:
+                signed = [
+                    translate("story.request_granted" if booking.was_granted_at_once else "story.request_approved")
+                ]
+            case "Rejected" if booking.rejection is not None:
+                signed = [translate(f"story.request_{booking.rejection.cause}", reason=reason)]
             case "Reserved" | "Denied":
                 _, classrooms, labs, is_partial, _, _, requirements = step.after.parameters
                 requested = request_in_words(translate, classrooms, labs, requirements, booking.calendar)

@@ -84,6 +84,7 @@ def test_requests_are_listed_by_deadline_and_answered_several_at_once(site, rule
     assert "Soon" not in site.run("room", "week", f"{ruled_term}-one", "--term", ruled_term)
 
     site.run("reject", numbers["Declined"], "--reason", "exam week")
+    assert "The request was rejected: exam week" in site.run("explain", "Declined")
     site.run("approve", numbers["Moved"], "--room", f"{ruled_term}-small", code=1)
     assert "Moved" in pending(site, ruled_term)
     for _ in range(2):

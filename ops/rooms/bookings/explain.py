@@ -198,6 +198,8 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedT
         else:
             verb = "is held for" if occupant.state == HELD else "belongs to"
             description = f"{verb} {printable_text(occupant.requirements.name or occupant.program)}"
+        if occupant.is_pending_request:
+            description += f", pending request {occupant.number}"
         descriptions.append(f"{description} in {printable_text(term_name)}" if names_terms else description)
     if len(term_of_booking) > SHOWN_MAX:
         descriptions.append(f"{len(term_of_booking) - SHOWN_MAX} more")

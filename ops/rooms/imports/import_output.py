@@ -140,7 +140,11 @@ def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
     translate = get_translations(LANGUAGE)
     echo(printable_text(" ".join((outcome_in_words(preview, translate), *plan_quality_in_words(preview, translate)))))
     if first_day := first_day_in_words(preview, translate):
-        echo(f"{first_day} --whole-term includes the days that are over.")
+        echo(
+            first_day
+            if preview.options.is_past_locked
+            else f"{first_day} --whole-term includes the days that are over."
+        )
     if gain := sections_gained_by_ignoring_order(preview):
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
     if could_moves_help(preview):
