@@ -163,10 +163,11 @@ def building_columns(table: DetectedTable) -> Sequence[int]:
 def descriptive_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
     ids = id_columns(table)
+    rows = [row for row in table.rows if row.sheet == table.rows[0].sheet]  # each sheet may count from 1
     return [
         index
         for index in table.column_indexes(IGNORED)
-        if not ((index in ids or not table.columns[index].title) and has_row_numbers(table.rows, index, instead=()))
+        if not ((index in ids or not table.columns[index].title) and has_row_numbers(rows, index, instead=()))
     ]
 
 
@@ -180,10 +181,8 @@ def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     ]
 
 
-def find_days_column_without_times(table: DetectedTable) -> str | None:
-    """Return the title of a filled days column in a table that has no meeting times, or None."""
+def find_days_column_without_times(table: DetectedTable) -> int | None:
+    """Return a filled days column in a table that has no meeting times, or None."""
     if table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
         return None
-    return next(
-        (table.columns[index].title for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None
-    )
+    return next((index for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None)

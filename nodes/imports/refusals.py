@@ -6,9 +6,11 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import date
+from itertools import zip_longest
 from typing import Final
 
-from nodes.imports.courses.extra_columns import extra_field_for_title
+from nodes.imports.ambiguous_columns import detect_course_number_columns
+from nodes.imports.courses.extra_columns import detect_extra_columns, extra_field_for_title, mark_named_extra_columns
 from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.list_options import ListOptions
@@ -22,11 +24,19 @@ from nodes.imports.tables.columns import (
     HOURS,
     IGNORED,
     UNTIL,
+    Column,
     cell_at,
     field_for_title,
     find_header_row,
+    format_columns_option,
 )
-from nodes.imports.tables.table_detection import find_first_multi_cell_row, find_table, has_values, select_tables
+from nodes.imports.tables.table_detection import (
+    DetectedTable,
+    find_first_multi_cell_row,
+    find_table,
+    has_values,
+    select_tables,
+)
 from nodes.imports.times.date_columns import are_mostly_dates, are_mostly_datetimes, detect_date_columns
 from nodes.imports.times.date_parser import split_date_and_time
 from nodes.imports.times.durations import has_unit
@@ -47,7 +57,7 @@ def diagnose_refusal(
     if error.columns is None:
         return error
     error.required_options = None
-    if error.diagnostic.code in ("no_faculty", "nothing"):
+    if error.diagnostic.code == "nothing":
         return error
     tables, _ = select_tables(source, SECTIONS, options.sheets)
     table = next((table for table in tables if table.sheet == error.diagnostic.sheet), tables[0])
@@ -55,6 +65,12 @@ def diagnose_refusal(
     header = find_header_row(table, SECTIONS)
     start = find_first_multi_cell_row(table.rows) if header is None else header.row_index
     titles, columns = _titles_and_columns(table.rows[start:])
+    # Named columns are not detected, so a suggestion must list every column that would be.
+    detects_columns = header is not None and options.columns is None
+    if error.diagnostic.code == "no_faculty":
+        if detects_columns:
+            error.columns = ",".join(_with_detected_fields(error.columns.split(","), titles, table.rows[start + 1 :]))
+        return error
     if _is_timetable_grid(titles, columns):
         error.diagnostic, error.columns = Diagnostic("grid", sheet=error.diagnostic.sheet), None
         return error
@@ -64,9 +80,12 @@ def diagnose_refusal(
     if error.diagnostic.code == "no_header":
         fields = list(map(_field_unless_contradicted, fields, meanings))
     fields = _with_guessed_fields(fields, titles, columns, meanings)
-    if error.diagnostic.code == "no_end" and ",".join(fields) == error.columns:
-        return error  # no other column has the end
+    has_no_end = error.diagnostic.code == "no_end" and ",".join(fields) == error.columns
+    if detects_columns:
+        fields = _with_detected_fields(fields, titles, table.rows[start + 1 :])
     error.columns = ",".join(fields)
+    if has_no_end:
+        return error
     if error.diagnostic.code == "no_header" and FACULTY in fields:  # guessed merely because its values repeat
         candidates = [fields, [IGNORED if field == FACULTY else field for field in fields]]
     else:
@@ -153,6 +172,17 @@ def _with_guessed_fields(
     if PROGRAM not in fields and (program_index := _guess_program_column(fields, columns, meanings)) is not None:
         fields[program_index] = PROGRAM
     return fields
+
+
+def _with_detected_fields(fields: Sequence[str], titles: Sequence[str], rows: Sequence[Row]) -> list[str]:
+    """Return the fields with the course numbers, further enrollments, rooms and details that titles name."""
+    columns = [Column(title, field) for title, field in zip_longest(titles, fields, fillvalue="")]
+    table = DetectedTable([column._replace(field=column.field or IGNORED) for column in columns], rows, ())
+    table, has_hours = mark_named_extra_columns(table), not {HOURS, FROM, *WEEKDAYS}.isdisjoint(fields)
+    if has_hours:
+        table = detect_course_number_columns(table)
+    table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=False)
+    return format_columns_option(table.all_columns).split(",")
 
 
 def _guess_program_column(

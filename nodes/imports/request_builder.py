@@ -10,10 +10,11 @@ from nodes.imports.courses.cross_listing import cross_listing_columns
 from nodes.imports.courses.details import DetailsReader
 from nodes.imports.courses.enrollments import Enrollments
 from nodes.imports.courses.named_rooms import RoomFinder
+from nodes.imports.courses.sections import is_room_name
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
-from nodes.imports.tables.columns import BUILDING, LABELS, ROOM, cell_at
+from nodes.imports.tables.columns import BUILDING, LABELS, ROOM, cache_by_cells, cell_at
 from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.import_ids import TransactionIds
@@ -42,6 +43,7 @@ class RequestBuilder:
             if any(map(rooms.has_building, table.distinct_cells(index)))
             or not is_place_title(table.columns[index].title)
         ]
+        self._unknown_room = cache_by_cells([*self._building_columns, *self._room_columns], self._find_unknown_room)
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
         stated |= {f"details.{name}" for name in self._details_reader.names}
         if cross_listing_columns(table):
@@ -76,6 +78,15 @@ class RequestBuilder:
         return (
             self._room_finder.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
         )
+
+    def unknown_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the rooms that the rows name, but that the term lacks."""
+        return tuple(dict.fromkeys(filter(None, map(self._unknown_room, rows))))
+
+    def _find_unknown_room(self, row: Row) -> str:
+        if not any(is_room_name(cell_at(row, index)) for index in self._room_columns) or self.named_rooms([row]):
+            return ""
+        return " ".join(filter(None, (cell_at(row, index) for index in (*self._building_columns, *self._room_columns))))
 
     def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the rooms that a column of preferences names together with a building in another column."""

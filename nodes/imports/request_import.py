@@ -32,7 +32,8 @@ class RequestImport:
     `unknown_faculties` counts how often each unknown faculty is named.
     `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
     `room_choices` maps transaction ids to the term's rooms that the rows name. If a section's rows name different
-    ones, `read_by_room` reads the file again with a request for each room.
+    ones, `read_by_room` reads the file again with a request for each room. `unknown_rooms` has the named rooms that
+    the term lacks, and `keeps_rooms` says whether the sections are to keep their named rooms.
     """
 
     columns: Sequence[Column]
@@ -49,6 +50,8 @@ class RequestImport:
     combinable: Sequence[CrossListing] = ()
     room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
     read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
+    unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    keeps_rooms: bool = False
 
     @property
     def has_hours(self) -> bool:
@@ -92,9 +95,8 @@ class RequestImport:
             ]
             for groups in (self.combined, self.combinable)
         )
-        return replace(
-            self, requests=list(map(with_room_preference, self.requests)), combined=combined, combinable=combinable
-        )
+        requests = list(map(with_room_preference, self.requests))
+        return replace(self, requests=requests, combined=combined, combinable=combinable, keeps_rooms=True)
 
     def with_combined_sections(self, groups: Sequence[CrossListing]) -> RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""

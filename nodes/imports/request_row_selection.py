@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import groupby
+from operator import attrgetter
 
 from nodes.imports.ambiguous_columns import id_columns
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, LABS, PROGRAM, WEEKDAYS
+from nodes.imports.request_rows import CLASSROOMS, CODE, CRN, GROUP, LABS, PROGRAM, WEEKDAYS
 from nodes.imports.tables.cells import parse_whole_number, words_in
 from nodes.imports.tables.columns import FACULTY, FROM, HOURS, IGNORED, SEATS, cell_at
 from nodes.imports.tables.row_cleanup import is_total_label, join_merged_rows, total_row_subject
@@ -40,6 +43,37 @@ def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:
         if any(index in amounts and cell_at(row, index) for index in row.merged):
             notes.add("shared_cells", rows=[row])
     return replace(table, rows=rows, notes=notes.all())
+
+
+def without_rows_of_copied_sheets(table: DetectedTable, *, merges_sections: bool) -> DetectedTable:
+    """Return the table without the rows that a sheet copies from earlier ones, as another view of the same list does.
+
+    A few equal rows may be a coincidence, and stay. So do the rows of sections that are merged later anyway.
+    """
+    sheets = [list(rows) for _, rows in groupby(table.rows, attrgetter("sheet"))]
+    if len(sheets) < 2:
+        return table
+    ids = id_columns(table)
+    compared = [
+        index
+        for index, column in enumerate(table.columns)
+        if (column.field != IGNORED or (column.title and index not in ids))
+        and all(index in rows[0].file_columns for rows in sheets)
+    ]
+    notes, kept_rows, earlier = Diagnostics(table.notes), [], Counter[tuple[str, ...]]()
+    for rows in sheets:
+        keys = [tuple(cell_at(row, index) for index in compared) for row in rows]
+        copies = earlier & Counter(keys)
+        is_copy = 2 * copies.total() > min(len(rows), earlier.total())
+        for row, key in zip(rows, keys, strict=True):
+            is_merged = merges_sections and not table.is_blank(row, GROUP, CRN)
+            if is_copy and copies[key] and not is_merged:
+                copies[key] -= 1
+                notes.add("other_sheet_row", rows=[row])
+            else:
+                kept_rows.append(row)
+        earlier |= Counter(keys)
+    return replace(table, rows=kept_rows, notes=notes.all())
 
 
 def without_totals(table: DetectedTable) -> DetectedTable:

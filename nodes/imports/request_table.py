@@ -18,7 +18,11 @@ from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile
 from nodes.imports.list_options import ListOptions
-from nodes.imports.request_row_selection import drop_hidden_and_join_merged, without_totals
+from nodes.imports.request_row_selection import (
+    drop_hidden_and_join_merged,
+    without_rows_of_copied_sheets,
+    without_totals,
+)
 from nodes.imports.request_rows import (
     CLASSROOMS,
     CRN,
@@ -43,6 +47,7 @@ from nodes.imports.tables.row_cleanup import with_cell
 from nodes.imports.tables.table_detection import DetectedTable, find_table
 from nodes.imports.times.meeting_rows import RowTimesParser
 from nodes.imports.times.schedule_columns import find_ignored_times
+from nodes.imports.times.weekday_columns import require_whole_week
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""
@@ -67,9 +72,12 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
         # Each row would get its rooms for the whole week.
         raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _add_section_columns(table, sections))
     table = drop_hidden_and_join_merged(replace_room_names_with_counts(table))
+    if options.faculty_id is not None or table.column_index(FACULTY) is not None:  # else each sheet is a faculty
+        table = without_rows_of_copied_sheets(table, merges_sections=has_hours and not options.apart)
     if not is_explicit:
         lacks_ends = times_parser is not None and times_parser.lacks_ends
         table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=lacks_ends)
+        require_whole_week(table)
     return (table if has_hours else without_totals(table)), has_hours
 
 
@@ -78,6 +86,9 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
     try:
         table = mark_named_extra_columns(find_table(source, REQUEST_COLUMNS, options.columns, options.sheets))
     except InvalidImportFile:
+        if sections is not None and options.columns is None and (ignored_times := find_ignored_times(sections)):
+            columns = format_columns_option(sections.all_columns)
+            raise InvalidImportFile(Diagnostic("passed_times", ignored_times), columns) from None
         if sections is None or not (
             sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES) or sections.extra_column_indexes(DATES)
         ):
@@ -91,8 +102,10 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
         for index in table.column_indexes(LABELS):
             if table.columns[index].label in _SECTION_FIELDS:  # these words must not be taken for room features
                 table = table.with_field(index, IGNORED)
-    title = find_days_column_without_times(sections)
-    return table if title is None else table.with_note(Diagnostic("no_times", (title,)))
+    notes = Diagnostics(table.notes)
+    if (days := find_days_column_without_times(sections)) is not None:
+        notes.add("no_times", sections.title(days), rows=sections.rows_with(days, sections.distinct_cells(days)))
+    return replace(table, notes=notes.all())
 
 
 def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
@@ -101,12 +114,12 @@ def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
 
 
 def _add_section_columns(table: DetectedTable, sections: DetectedTable | None) -> str:
-    """Return the columns of a table without times, with those that its reading as sections has besides."""
+    """Return the columns that a table has as a list of sections, with the faculty column that was chosen."""
     if sections is None or len(sections.columns) != len(table.columns):
         return format_columns_option(table.columns)
     pairs = zip(table.columns, sections.all_columns, strict=True)
     return format_columns_option(
-        [other if column.field == IGNORED and other.field != FACULTY else column for column, other in pairs]
+        [column if FACULTY in (column.field, other.field) else other for column, other in pairs]
     )
 
 

@@ -10,11 +10,12 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, NamedTuple
 
+from nodes.imports.advice import without_advice_on_copies
 from nodes.imports.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.overlapping_rows import merge_overlaps
-from nodes.imports.courses.released_ids import rows_of_older_releases, with_older_release_ids
-from nodes.imports.courses.roomless_rows import rows_that_need_rooms
+from nodes.imports.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
+from nodes.imports.courses.roomless_rows import rows_that_need_rooms, warn_of_online_rows
 from nodes.imports.courses.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.courses.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -36,11 +37,11 @@ from nodes.imports.tables.columns import (
     truncate_for_message,
 )
 from nodes.imports.tables.result_columns import TITLES, split_result_columns, with_preferred_rooms
-from nodes.imports.tables.table_detection import DetectedTable
+from nodes.imports.tables.table_detection import ALL_SHEETS, DetectedTable
 from nodes.imports.times.date_columns import unused_date_warnings
 from nodes.imports.times.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.times.row_dates import RowDates
-from nodes.imports.times.schedule_columns import unused_times
+from nodes.imports.times.schedule_columns import unused_days, unused_times
 from nodes.imports.times.term_parts import warn_of_term_parts
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -87,9 +88,13 @@ def read_requests(
     )
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     try:
-        return _read_source(source, options, previous_rooms)
+        result = _read_source(source, options, previous_rooms)
     except InvalidImportFile as error:
         raise diagnose_refusal(error, source, options, partial(_read_source, previous_rooms={})) from None
+    if not result.similar_sheets:
+        return result
+    all_sheets = replace(options, sheets=(ALL_SHEETS,))
+    return without_advice_on_copies(result, partial(_read_source, source, all_sheets, previous_rooms))
 
 
 def _read_source(
@@ -114,10 +119,12 @@ def _read_source(
             row_parser.notes.add("previous_rooms", TITLES[0])
         records = [_Record(section.rows, section.parsed, section.typed, section.transaction_id) for section in sections]
     else:
+        row_parser.notes.extend(unused_times(table, lacks_ends=False))
         records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
     if not records and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated_rows(records, row_parser.notes)
+    warn_of_online_rows(table, [row for record in records for row in record.rows], room_finder, row_parser.notes)
 
     built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
     result = replace(
@@ -156,7 +163,7 @@ def _build_requests(
     has_hours: bool,
 ) -> RequestImport:
     """Return an import with a request for each record. The caller adds the notes, which building may extend."""
-    requests, typed_times, source_rows, room_choices = [], {}, {}, {}
+    requests, typed_times, source_rows, room_choices, unknown_rooms = [], {}, {}, {}, {}
     for record in records:
         transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed)
         request = builder.build(record.rows, record.parsed, transaction_id)
@@ -167,6 +174,8 @@ def _build_requests(
             if rooms := builder.named_rooms(record.rows):
                 room_choices[request.transaction_id] = rooms
                 request = with_named_room(request, rooms)
+            if unknown := builder.unknown_rooms(record.rows):
+                unknown_rooms[request.transaction_id] = unknown
             if rooms := builder.preferred_rooms(record.rows):
                 request = with_first_preference(request, rooms)
         requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
@@ -180,6 +189,7 @@ def _build_requests(
         sheets=table.sheets,
         similar_sheets=table.similar_sheets,
         room_choices=room_choices,
+        unknown_rooms=unknown_rooms,
     )
 
 
@@ -196,12 +206,9 @@ def _parse_sections(
     weeks_parser = RowWeeksParser(table, first_day, calendar)
     row_parser.notes.extend(times_parser.import_notes())
     row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
-    rooms_of = builder.named_rooms if options.by_room else None
-
-    def read(rows: Sequence[Row], parser: RequestRowParser) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
-        return read_sections(table, rows, times_parser, weeks_parser, parser, apart=options.apart, rooms_of=rooms_of)
-
-    sections, left_out = read(rows, row_parser)
+    row_parser.notes.extend(unused_days(table, times_parser))
+    read = partial(read_sections, apart=options.apart, rooms_of=builder.named_rooms if options.by_room else None)
+    sections, left_out = read(table, rows, times_parser, weeks_parser, row_parser)
     if not sections:
         _refuse_missing_column(table, left_out)
     merged_rows: Sequence[Row] = ()
@@ -209,7 +216,12 @@ def _parse_sections(
         sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
     if released_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
         # A second parser keeps the notes on these rows out of the result.
-        released_sections, _ = read(released_rows, RequestRowParser(table, options.faculties, options.faculty_id))
+        parser = RequestRowParser(table, options.faculties, options.faculty_id)
+        released_table, released_times = table, times_parser
+        if table.released_fields:
+            released_table = table_of_older_releases(table)
+            released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
+        released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
         sections = with_older_release_ids(sections, released_sections, builder)
     weekly_rows = [section.first_row for section in sections if not (section.parsed.fit or ANY).weeks]
     warn_of_term_parts(table, [row for row in weekly_rows if not times_parser.dates(row)], row_parser.notes)

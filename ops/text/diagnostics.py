@@ -21,8 +21,8 @@ def diagnostic_in_words(diagnostic: Diagnostic, translate: Translations) -> str:
     a, b, c = [*(field_names.get(value, value) for value in diagnostic.about), "", "", ""][:3]
     sentence = translate(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
     if diagnostic.lines:
-        lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES])) + (
-            "…" if len(diagnostic.lines) > SHOWN_LINES else ""
-        )
+        lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES]))
+        if len(diagnostic.lines) > SHOWN_LINES:
+            lines = translate("lists.more_lines", lines=lines, count=len(diagnostic.lines) - SHOWN_LINES)
         sentence = translate("lists.lines", count=len(diagnostic.lines), lines=lines, sentence=sentence)
     return sentence if diagnostic.sheet is None else translate("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)

@@ -62,3 +62,11 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
         site.run("term", "use", configured_term)
     site.run("request", "Zoology", 1, 0, "--faculty", 1)
     assert {"Botany", "Zoology"} & set(requesting_programs()) == {"Zoology"}
+
+
+def test_import_asks_its_questions_after_its_faculties_were_added(browse):
+    page = browse("/pedir/lista")
+    page.upload("#archivo", Upload("lista.csv", b"Facultad;Curso;Horario;Aula\nVeterinaria;Equinos;Lu 8-10;B01-C05\n"))
+    page.click("Vista previa")
+    page.click(page.find("#new-faculties button"))
+    assert page.is_checked("Conservar estas aulas")

@@ -46,17 +46,17 @@ CROSS_LISTED = (
 def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, browse, check_look):
     page = browse("/pedir/lista")
     preview(page, CROSS_LISTED.format(10))
-    assert "Ecología 01 (10): 22 estudiantes" in page.text("#cross-listed")
-    page.click("Unir los grupos que comparten clase")
+    assert "Ecología 01 (10): 22 estudiantes" in page.text("#file-choices")
+    page.click("Continuar")
     assert "Botánica 02 / Ecología 01" in page.text("#new")
-    send(page, "Enviar una solicitud")
+    send(page, "Reservar aula para un grupo")
 
     preview(page, CROSS_LISTED.format(500))
     assert "Ecología 01 (500): 512 estudiantes" in page.text("#cross-listed")
     assert "inscritos: 22 → 512" in page.text("#changes")
     assert "es demasiado pequeña" in page.text("#changes")
     check_look(page, "cross-listed")
-    send(page, "Enviar una solicitud")
+    send(page, "Modificar un grupo")
     allocations = site.run("allocations", "-o", "csv")
     assert sum("Botánica" in line or "Ecología" in line for line in allocations.splitlines()) == 1, allocations
     page.click("Deshacer la importación")
@@ -135,12 +135,12 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(site
     assert "Mon Wed 8:00" in page.text("#new")
     check_look(page, "sections")
     page.click("Español")
-    send(page, "Enviar 3 solicitudes")
+    send(page, "Reservar aula para 2 grupos")
 
     preview(page, SECTIONS.format(hours="9-10"), "secciones.csv")
     assert re.search("Cálculo I 01.*Lu Mi 8:00.* → Lu 9:00.*B02-C05", page.text("#changes"))
     check_look(page, "sections-changed")
-    send(page, "Enviar una solicitud")
+    send(page, "Modificar un grupo")
     amended = allocation_of("01")
     assert "MO 09:00-10:00" in amended and "B02-C05" in amended
 
@@ -244,12 +244,12 @@ def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(site, browse,
     page = browse("/pedir/lista")
     preview(page, timetable("Otoño"), term="ajena")
     assert page.count("#unrelated-list") == 0
-    send(page, "Enviar 12 solicitudes")
+    send(page, "Reservar aula para 12 grupos")
     preview(page, timetable("Primavera"), term="ajena")
     assert "ninguno de los 12 grupos importados en ajena" in page.text("#unrelated-list")
     assert page.texts("#progress .main") == ["Elegir otro periodo u otro archivo"]
     check_look(page, "unrelated-list")
-    send(page, "Enviar 12 solicitudes")
+    send(page, "Reservar aula para 12 grupos")
     page.click("Deshacer la importación")
     check_look(page, "undo-import")
     page.click("Deshacer la importación")
@@ -315,7 +315,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     assert "3 de 4 grupos reciben aula. Ningún plan puede asignar más." in page.text("#progress")
     assert "2 grupos compiten por un aula" in page.text("#slots")
     assert re.search("Datos.*Hay un aula libre en", page.text("#unplaced"))
-    send(page, "Enviar 4 solicitudes")
+    send(page, "Reservar aula para 3 grupos")
 
     preview(page, rows.format("Robótica;20;Ma 8-10;pc"), term="plan")
     assert "3 de 4 grupos reciben aula" in page.text("#progress")
@@ -323,7 +323,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     page.click("Planificar de nuevo")
     assert page.texts("#moves tbody td") == ["Latín", "Ma 8:00–10:00", "PC-1", "A-1"]
     check_look(page, "plan-moves")
-    page.click("Enviar una solicitud y mover un grupo")
+    page.click("Reservar aula para un grupo y mover un grupo")
     assert "Se movió una asignación" in page.text("#progress")
     allocated = {row["program"]: row["classrooms"] for row in site.rows("allocations", "--term", "plan")}
     assert allocated == {"Historia": ["A-1"], "Redes": ["PC-1"], "Latín": ["A-1"], "Robótica": ["PC-1"]}
@@ -349,8 +349,30 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
     page.check("Ignorar el orden de las filas")
     page.click("Planificar de nuevo")
     assert "4 de 5 grupos reciben aula" in page.text("#progress")
-    send(page, "Enviar 5 solicitudes")
+    send(page, "Reservar aula para 4 grupos")
     assert {row["program"] for row in site.rows("allocations", "--term", "orden")} == {"Arte", "Redes", "Coro", "Danza"}
+
+
+def test_import_asks_about_rooms_and_cross_listing_before_it_plans(site, browse, check_look, tmp_path):
+    open_term(site, "pregunta", "room,seats\nA-1,40\nA-2,70\n", tmp_path)
+    text = "Asignatura;Grupo;Cupo;Horario;Aula\nArte;A;10;Lu 8-10;A-2\nCoro;A;10;Lu 8-10;A-2\n"
+    page = browse("/pedir/lista")
+    preview(page, text, term="pregunta")
+    assert page.texts("main .main") == ["Continuar"]
+    check_look(page, "file-choices")
+    page.click("Continuar")
+    assert re.search("Arte A / Coro A.*A-2", page.text("#new"))
+    assert "Un grupo conserva" in page.text("#named-rooms")
+
+    page.click("Cambiar estas opciones")
+    page.uncheck("Unir los grupos que comparten clase")
+    page.click("Continuar")
+    assert re.search("Coro A.*A-2 está ocupada", page.text("#displaced"))
+    assert page.texts("main .main") == ["Reservar aula para 2 grupos"]
+
+    preview(page, text, term="pregunta")
+    page.post(page.url)  # as a script does, which gets the command's defaults
+    assert {row["program"] for row in site.rows("allocations", "--term", "pregunta")} == {"Arte", "Coro"}
 
 
 def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, check_look, tmp_path):
@@ -359,18 +381,13 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
 
     def upload(*rows):
         preview(page, "\n".join(["Asignatura;Grupo;Cupo;Horario;Edificio;Aula", *rows]), term="lista")
+        page.click("Continuar")
 
     def allocations():
         return {row["program"]: row for row in site.rows("allocations", "--term", "lista")}
 
     upload("Arte;A;20;Lu 8-10;Norte;102", "Coro;A;20;Ma 8-10;Norte;102", "Latín;A;20;Mi 8-10;Norte;101")
-    assert "Enviar" not in page.text("#progress")
-    check_look(page, "rooms-question")
-    page.click("Ignorar estas aulas")
-    assert "Enviar 3 solicitudes" in page.text("#progress")
-    page.click("Conservar estas aulas")
-    assert "3 conservan su aula" in page.text("#named-rooms")
-    send(page, "Enviar 3 solicitudes")
+    send(page, "Reservar aula para 3 grupos")
     for program in ("Arte", "Coro"):
         site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 62)
 
@@ -380,7 +397,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     check_look(page, "conflicts")
     page.check("Usar los valores de la lista (Coro A)")
     page.click("Liberar también la que falta")
-    send(page, "Enviar una solicitud y liberar una reserva")
+    send(page, "Modificar un grupo y liberar una reserva")
     assert set(allocations()) == {"Arte", "Coro"}
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert re.search("Arte A.*62 → 25", page.text("#changes tbody tr"))

@@ -23,6 +23,10 @@ _SIZE_WORDS: Final = (
     ENROLLMENT_WORDS | LIMIT_WORDS | word_set(f"{SEATS_WORDS} size quota headcount candidates expected")
 )
 _NOT_A_LIMIT: Final = ENROLLMENT_WORDS | word_set("actual act")
+_CLASS_SIZE_WORDS: Final = ENROLLMENT_WORDS | word_set("headcount candidates")
+_OTHER_COUNTS: Final = word_set("id room wait waitlist xl xlst cross combined")
+"""Title words of numbers that may well exceed a section's own enrollment."""
+
 _SAMPLE_ROWS: Final = 1_000
 _TYPICAL_CLASS: Final = range(10, 100)
 """The median of a column with an unknown title must lie here. Credits are smaller, and course numbers larger."""
@@ -41,9 +45,12 @@ class Enrollments:
         ]
         self._count_columns = [index for index in counts if index in self._used_columns]
         unused = table.unused_column_indexes() if self._used_columns else ()
-        self._unused_count_columns = [index for index in counts if index in unused and words[index] & ENROLLMENT_WORDS]
+        self._unused_count_columns = [
+            index for index in unused if words[index] & _CLASS_SIZE_WORDS and words[index].isdisjoint(_OTHER_COUNTS)
+        ]
         if not self._used_columns and (index := self._guess_enrollment_column(words)) is not None:
-            notes.add("unused_enrollment", table.title(index))
+            sizes = list(filter(_parse_seat_count, table.distinct_cells(index)))
+            notes.add("unused_enrollment", table.title(index), rows=table.rows_with(index, sizes))
 
     def largest_enrollment(self, rows: Sequence[Row], seats: int) -> int:
         """Return the enrollment of a request whose first enrollment column says `seats`."""

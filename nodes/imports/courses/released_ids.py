@@ -1,7 +1,8 @@
 """Keep the transaction ids of sections whose rows earlier releases read differently.
 
-Those releases booked cancelled and online rows, kept overlapping rows apart, and skipped a start at `Noon`. Without a
-log to compare it with, only its id stops such a section from being booked again when its list is sent again.
+Those releases booked cancelled and online rows, kept overlapping rows apart, skipped a start at `Noon`, and missed some
+columns of weekdays. Without a log to compare it with, only its id stops such a section from being booked again when its
+list is sent again.
 """
 
 from __future__ import annotations
@@ -29,11 +30,18 @@ def rows_of_older_releases(
     released_rows = []
     for row in table.rows:
         is_noon = times_parser.has_only_noon(row)
-        if is_noon or id(row) not in used:
+        if is_noon or id(row) not in used or table.released_fields:
             courses.add(row_parser.program(row))
         if not is_noon:
             released_rows.append(row)
     return [row for row in released_rows if row_parser.program(row) in courses] if courses else ()
+
+
+def table_of_older_releases(table: DetectedTable) -> DetectedTable:
+    """Return the table with the columns that earlier releases recognized."""
+    for index, field in table.released_fields.items():
+        table = table.with_field(index, field)
+    return table
 
 
 def with_older_release_ids(

@@ -11,7 +11,7 @@ from nodes.imports.ambiguous_columns import building_columns, is_place_title, ro
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.request_rows import NOTE
+from nodes.imports.request_rows import EXAM_WORDS, NOTE
 from nodes.imports.tables.cells import means_no, word_set, words_in
 from nodes.imports.tables.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
 from nodes.imports.tables.table_detection import DetectedTable
@@ -20,8 +20,8 @@ from projections.rooms.domain.name_matching import normalize_name
 # The patterns match words as `_normalized_words` returns them.
 _CANCELLED: Final = r"cancell?ed|cancelad[oa]|anulad[oa]|abgesagt|entfallt|annulee?|annullat[oa]|(?:cancel|anul) ?lada"
 _ONLINE: Final = (
-    r"on ?line|virtual|virtuell|remote|remot[oa]|distance|a distanc(?:e|ia)|en (?:linea|ligne)|ead|web|internet|zoom|"
-    r"async(?:hronous)?|asincron[oa]|no room (?:needed|required)"
+    r"on ?line|onl|virtual|virtuell|remote|remot[oa]|distance|a distanc(?:e|ia)|en (?:linea|ligne)|ead|web|internet|"
+    r"zoom|async(?:hronous)?|asincron[oa]|no room (?:needed|required)"
 )
 _QUALIFIERS: Final = (
     r"fully|100|only|live|sync(?:hronous)?|sincron[oa]|based|via|learning|education|instruction|"
@@ -34,14 +34,26 @@ _UNDECIDED: Final = (
 )
 _IS_CANCELLED: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )?(?:{_CANCELLED})(?: (?:{_QUALIFIERS}))?")
 _IS_ONLINE: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )*(?:{_ONLINE})(?: (?:{_QUALIFIERS}|{_ONLINE}))*")
+_ACTIVITIES: Final = r"lecture|lec|discussion|lab|laboratory|seminar|tutorial|recitation|workshop|teoria|taller"
+_IS_ONLINE_ACTIVITY: Final = re.compile(rf"on ?line(?: (?:{_ACTIVITIES}))+|(?:(?:{_ACTIVITIES}) )+on ?line")
+_MENTIONS_ONLINE: Final = re.compile(r"(?:\w+ ){0,2}(?:on ?line|async(?:hronous)?|en linea)(?: \w+){0,3}")
+_IS_PARTLY_ONLINE: Final = re.compile(r"\b(?:hybrid|hibrid[oa]|blended|partial(?:ly)?|partly|not?|person|presencial)\b")
 _IS_EQUIPMENT: Final = re.compile(r"internet|web|zoom|(?!no ).*\b(?:room|aula|sala|salon)\b.*")
 """In a note, `Internet` or `Zoom room` may describe the room that the section needs."""
+
+_ONLINE_HINT: Final = re.compile(
+    r"onl|l[ií](?:n|gn)e|virtu|remot|dist[aâ]n|ead|web|internet|zoom|as[yií]nc", re.IGNORECASE
+)
+"""A quick test, which spares normalizing every cell of a file."""
+
+_LABEL_CHARS_MAX: Final = 60
 
 _HAS_NO_TIME: Final = re.compile(rf"\b(?:{_UNDECIDED}|{_ONLINE}|{_CANCELLED})\b")
 _IS_UNDECIDED: Final = re.compile(_UNDECIDED)
 
 _STATUS_WORDS: Final = word_set("status state estado estatus situacion situacao statut stato estat")
 _MODE_WORDS: Final = word_set("modality mode method delivery format modalidad modalidade modalite modalita modalitat")
+_TYPE_WORDS: Final = word_set("type kind component schedule tipo typ")
 _TITLE_QUALIFIERS: Final = word_set(
     "course class section meeting event instruction instructional teaching of de del la da do curso grupo seccion "
     "turma description desc"
@@ -69,6 +81,26 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     return rows
 
 
+def warn_of_online_rows(table: DetectedTable, rows: Sequence[Row], rooms: RoomFinder, notes: Diagnostics) -> None:
+    """Warn of those `rows` that get a room although a column that is not used seems to call them online."""
+    clues = _RoomlessClues(table, rooms)
+    for index in table.unused_column_indexes():
+        if not word_set(EXAM_WORDS).isdisjoint(words_in(table.columns[index].title)):
+            continue
+        cells = {cell for cell in table.distinct_cells(index) if _may_mean_online(cell)}
+        if cells and (online := [row for row in rows if cell_at(row, index) in cells and not clues.names_room(row)]):
+            notes.add("unused_online", table.title(index), cell_at(online[0], index), rows=online)
+
+
+def _may_mean_online(cell: str) -> bool:
+    if len(cell) > _LABEL_CHARS_MAX or not _ONLINE_HINT.search(cell):
+        return False
+    words = _normalized_words(cell)
+    return bool(
+        _IS_ONLINE.fullmatch(words) or (_MENTIONS_ONLINE.fullmatch(words) and not _IS_PARTLY_ONLINE.search(words))
+    )
+
+
 class _RoomlessClues:
     """The columns (`indexes`) in which a table may say that a row needs no room."""
 
@@ -80,11 +112,14 @@ class _RoomlessClues:
         )
         self._note_columns = table.extra_column_indexes(NOTE)
         self._descriptive_columns = [*self._place_columns, *self._note_columns]
-        self._flag_columns = []
+        self._flag_columns, self._type_columns = [], []
         for index in table.column_indexes(IGNORED):
             words = set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
             if words and words <= _STATUS_WORDS | _MODE_WORDS:
                 self._descriptive_columns.append(index)
+            elif words and words <= _TYPE_WORDS:
+                self._descriptive_columns.append(index)
+                self._type_columns.append(index)
             elif _IS_CANCELLED.fullmatch(_normalized_words(table.columns[index].title)) or words == {"online"}:
                 self._flag_columns.append(index)
         self.indexes = [*self._descriptive_columns, *self._flag_columns]
@@ -99,14 +134,17 @@ class _RoomlessClues:
             if _IS_CANCELLED.fullmatch(text):
                 return Diagnostic("cancelled", (self._table.title(index),))
         # An online class may still be taught from a room, and a real room may be called `Aula Virtual`.
-        if any(self._names_real_room(row, index) for index in self._room_columns):
+        if self.names_room(row):
             return None
         for index, text in texts.items():
-            if index in self._note_columns and _IS_EQUIPMENT.fullmatch(text):
+            if index in (*self._note_columns, *self._type_columns) and _IS_EQUIPMENT.fullmatch(text):
                 continue
-            if _IS_ONLINE.fullmatch(text):
+            if _IS_ONLINE.fullmatch(text) or _IS_ONLINE_ACTIVITY.fullmatch(text):
                 return Diagnostic("online", (self._table.title(index), truncate_for_message(cell_at(row, index))))
         return None
+
+    def names_room(self, row: Row) -> bool:
+        return any(self._names_real_room(row, index) for index in self._room_columns)
 
     def _names_real_room(self, row: Row, index: int) -> bool:
         cell = cell_at(row, index)

@@ -130,6 +130,8 @@ def read_sections(
         parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
             left_out += _skipped_rows(table, rows, row_parser, group, times_text or unreadable_time, errors)
+        elif parsed_row is None and times_text and table.is_blank(row, PROGRAM):
+            row_parser.notes.add("nameless_meeting", rows=rows)  # often a further meeting of the section above
         elif parsed_row is not None:
             requirements = Requirements(*(parsed_row.fit or ANY)[:3], schedule[0], group, schedule[1])
             parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)

@@ -16,6 +16,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "broken": "this spreadsheet cannot be read ({0}): save it as CSV",
     "too_large": "this spreadsheet takes too much time or memory: copy the table to a new file, or save it as CSV",
     "too_long": "the file has more than {0} rows",
+    "too_many_cells": "the table has more than {0} cells: delete the columns that are not needed",
     "too_many_bytes": "the file is larger than {0} MB: copy the table to a new file",
     "no_header": "line {0} is not a recognized header: {1}",
     "grid": "this is a timetable grid with courses in its cells: list one section per row, with columns for the "
@@ -29,7 +30,14 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_start_and_end": "no meeting times found: each row needs a start and an end, such as 8:00 and 10:00",
     "no_end": "the end time is missing: a meeting needs an end or a duration as well as a start",
     "passed_times": "column {0} contains times ({1}), but no column was recognized as hours",
+    "partial_week": "only some columns of weekdays were recognized, not {0}",
     # Warnings
+    "far_cells": "cells beyond column {0} are not read",
+    "other_sheet_row": "skipped: repeats a row of another sheet",
+    "nameless_meeting": "these times are not booked: if they belong to the row above, repeat its course and section",
+    "unused_days": "column {0} has days ({1}) that are not booked",
+    "unused_online": "column {0} says {1}, but a room is booked: if none is needed, delete the row or write Online "
+                     "as its room",
     "similar_sheets": "other sheets have the same columns but are not read: {0}",
     "merged_courses": "combined into one section, although these rows differ in ignored columns that may identify a "
                       "course: {0}",
@@ -153,9 +161,19 @@ WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
-    "parallel_rows", "term_part", "extra_cells",
+    "parallel_rows", "term_part", "extra_cells", "far_cells", "other_sheet_row", "unused_days", "unused_online",
+    "nameless_meeting",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
+
+UNUSED_COLUMN_WARNINGS: Final = {
+    "unused_enrollment": ("seats",),
+    "larger_unused": ("seats",),
+    "unused_dates": ("dates",),
+    "unused_days": ("days",),
+    "unused_times": ("until", "hours"),
+}
+"""The warnings that name an unused column, with the fields that it may hold."""
 
 DURATION_OPTION: Final = "--duration MINUTES"
 """The entry of `InvalidImportFile.required_options` for a file without end times."""

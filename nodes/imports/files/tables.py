@@ -21,6 +21,18 @@ from nodes.imports.files.workbook import NUMBER, ROWS_MAX, TABLE_ROWS_MAX, Sheet
 FILE_MB_MAX: Final = 100
 """The maximum size of a file that a command reads. This allows 3 KB for each row of the longest list."""
 
+COLUMNS_MAX: Final = 512
+"""Later columns are not read. A stray cell at the edge of a sheet makes every row 16,384 cells wide."""
+
+_CELLS_PER_ROW_MAX: Final = 100
+CELLS_MAX: Final = ROWS_MAX * _CELLS_PER_ROW_MAX
+"""The maximum size of a text file's table, up to its last filled column."""
+
+_LINES_MAX: Final = 2_000_000
+"""The maximum number of lines in a text file, including empty ones. A sheet has half as many rows."""
+
+_ROW_CHARS_MAX: Final = 1_000_000
+
 WESTERN: Final = "cp1252"
 """Windows-1252, the code page of Western Europe and the Americas."""
 
@@ -130,13 +142,15 @@ class Table(NamedTuple):
     """The rows of a sheet, or of a text file (`sheet` is None).
 
     `evenness` is the number of rows that have the most common width. It is used to choose among candidate tables.
-    `is_truncated` means that reading stopped at the row limit. Such a table is refused only if it is chosen.
+    `is_truncated` means that reading stopped at a limit. Such a table is refused only if it is chosen.
+    `overlong_lines` are the rows that have text beyond `COLUMNS_MAX`.
     """
 
     rows: Sequence[Row]
     evenness: int
     sheet: str | None = None
     is_truncated: bool = False
+    overlong_lines: tuple[int, ...] = ()
 
 
 class DecodedFile(NamedTuple):
@@ -177,6 +191,8 @@ def read_candidate_tables(data: bytes, *, verbatim: bool = False, text_rows_max:
         raise InvalidImportFile(Diagnostic("markup"))
     if text.lstrip()[:15].upper() == "BEGIN:VCALENDAR":
         raise InvalidImportFile(Diagnostic("calendar"))
+    if max(text.count("\n"), text.count("\r")) > _LINES_MAX:
+        raise InvalidImportFile(Diagnostic("too_long", (str(_LINES_MAX),)))
     clean = without_invisible if verbatim else _unescape
     tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
@@ -208,22 +224,55 @@ def iter_lines(text: str) -> Iterator[str]:
 def _parse_delimited(text: str, separator: str, clean: Callable[[str], str], rows_max: int) -> Table:
     if separator not in text:
         return Table((), 0)
-    reader = csv.reader(iter_lines(text), delimiter=separator)
-    rows, line = [], 1
+    rows, overlong_lines, widths = [], [], Counter[int]()
+    line, filled_cells, is_truncated = 1, 0, False
     try:
-        for raw_cells in reader:
+        for last_line, all_cells in _split_rows(text, separator):
+            raw_cells = all_cells[:COLUMNS_MAX]
+            if "".join(all_cells[COLUMNS_MAX:]).strip():
+                overlong_lines.append(line)
             joined = "".join(raw_cells)
             is_clean = joined.isprintable() and "'" not in joined and "=" not in joined
             cells = raw_cells if is_clean else list(map(clean, raw_cells))
-            if any(map(str.strip, cells)):
+            if (joined if is_clean else "".join(cells)).strip():
                 rows.append(Row(line, cells))
-            if len(rows) > rows_max:
+                widths[len(cells)] += len(cells) > 1
+                filled_cells += len(cells) - cells.count("")
+            if is_truncated := len(rows) > rows_max or filled_cells > rows_max * _CELLS_PER_ROW_MAX:
                 break
-            line = reader.line_num + 1
+            line = last_line + 1
     except csv.Error:  # an unterminated quoted field means that this is the wrong separator
         return Table((), 0)
-    widths = Counter(len(row.cells) for row in rows if len(row.cells) > 1)
-    return Table(rows, max(widths.values(), default=0), is_truncated=len(rows) > rows_max)
+    return Table(_trim_empty_columns(rows), max(widths.values(), default=0), None, is_truncated, tuple(overlong_lines))
+
+
+def _split_rows(text: str, separator: str) -> Iterator[tuple[int, list[str]]]:
+    """Yield the last line number and the cells of each row. Raise `csv.Error` before a row takes much memory."""
+    row_chars = 0
+
+    def bounded_lines() -> Iterator[str]:
+        nonlocal row_chars
+        for line in iter_lines(text):
+            row_chars += len(line)
+            if row_chars > _ROW_CHARS_MAX:
+                raise csv.Error
+            yield line
+
+    reader = csv.reader(bounded_lines(), delimiter=separator)
+    for cells in reader:
+        row_chars = 0
+        yield reader.line_num, cells
+
+
+def _trim_empty_columns(rows: Sequence[Row]) -> Sequence[Row]:
+    """Return the rows without the columns after the last one that has any content."""
+    width = 0
+    for row in rows:
+        if "".join(row.cells[width:]).strip():
+            width = 1 + max(index for index, cell in enumerate(row.cells) if cell.strip())
+        if row.marks:  # a formula without a result has no text
+            width = max(width, 1 + max(row.marks))
+    return [row._replace(cells=row.cells[:width]) if len(row.cells) > width else row for row in rows]
 
 
 def _unescape(cell: str) -> str:
@@ -244,8 +293,11 @@ def _table_of_stored_values(rows: Sequence[SheetRow], sheet: str) -> Table:
 
 
 def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
-    table_rows = []
-    for line, cells, is_hidden, merged_columns in rows:
+    table_rows, overlong_lines = [], []
+    for line, all_cells, is_hidden, merged_columns in rows:
+        cells = all_cells[:COLUMNS_MAX]
+        if any(all_cells[COLUMNS_MAX:]):
+            overlong_lines.append(line)
         tagged = [(column, cell) for column, cell in enumerate(cells) if not isinstance(cell, str)]
         table_rows.append(
             Row(
@@ -257,7 +309,14 @@ def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
                 merged=merged_columns,
             )
         )
-    return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
+    return Table(_trim_empty_columns(table_rows), len(rows), sheet, len(rows) > TABLE_ROWS_MAX, tuple(overlong_lines))
+
+
+def check_cell_limit(table: Table) -> None:
+    """Raise `InvalidImportFile` if a text file's table is too large. Workbooks are limited while they are loaded."""
+    width = max((len(row.cells) for row in table.rows), default=0)
+    if table.sheet is None and width * min(len(table.rows), ROWS_MAX) > CELLS_MAX:
+        raise InvalidImportFile(Diagnostic("too_many_cells", (str(CELLS_MAX),)))
 
 
 def check_row_limit(rows: Sequence[Row], *, is_truncated: bool = False) -> None:

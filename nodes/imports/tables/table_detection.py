@@ -13,7 +13,15 @@ from typing import Final
 
 from es.name_validation import normalize_nfc
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, Row, SourceRow, Table, check_row_limit
+from nodes.imports.files.tables import (
+    COLUMNS_MAX,
+    DecodedFile,
+    Row,
+    SourceRow,
+    Table,
+    check_cell_limit,
+    check_row_limit,
+)
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
 from nodes.imports.room_types import is_generic_room_type, kind_of
 from nodes.imports.tables.cells import (
@@ -199,6 +207,7 @@ class DetectedTable:
 
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `extra_fields` gives a field to some of the ignored columns, by index (see `extra_columns`).
+    `released_fields` are the fields that earlier releases gave to some columns, by index (see `released_ids`).
     """
 
     columns: Sequence[Column]
@@ -207,6 +216,7 @@ class DetectedTable:
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
     extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
+    released_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
 
     @cached_property
     def _index_cache(self) -> dict[tuple[str, ...], Sequence[int]]:
@@ -232,6 +242,11 @@ class DetectedTable:
             cells = dict.fromkeys(map(collapse_whitespace, self._stored_cells(index)))
             self._distinct_cell_cache[index] = [cell for cell in cells if not is_placeholder(cell)]
         return self._distinct_cell_cache[index]
+
+    def rows_with(self, index: int, cells: Collection[str]) -> Sequence[Row]:
+        """Return the rows that have one of `cells` in a column."""
+        wanted = set(cells)
+        return [row for row in self.rows if cell_at(row, index) in wanted]
 
     def may_be_damaged(self, row: Row) -> bool:
         """Return False if a spreadsheet has certainly not damaged any cell that is used. This is a quick check."""
@@ -474,8 +489,11 @@ def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Con
 
 
 def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | None) -> DetectedTable:
+    check_cell_limit(table)
     header = find_header_row(table, vocabulary)
     notes = []
+    if table.overlong_lines:
+        notes.append(Diagnostic("far_cells", (str(COLUMNS_MAX),), table.overlong_lines, table.sheet))
     if header is None and column_names is not None:
         header = _find_unrecognized_header(table.rows, column_names, vocabulary)
         if header is not None:

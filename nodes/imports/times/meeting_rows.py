@@ -277,7 +277,7 @@ class RowTimesParser:
         marked_days = [
             day
             for index, day in weekdays.items()
-            if not means_no(cell := cell_at(row, index)) and not mentions_time(cell)
+            if not means_no(cell := cell_at(row, index)) and not self._has_time(cell)
         ]
         if marked_days:
             days.append(" ".join(marked_days))
@@ -294,9 +294,13 @@ class RowTimesParser:
             else:
                 times.append(self._add_end_time(cells[0], row))
         for index, day in weekdays.items():
-            if mentions_time(cell := cell_at(row, index)) and not means_no(cell):
+            if self._has_time(cell := cell_at(row, index)) and not means_no(cell):
                 times.append(f"{day} {self._add_end_time(cell, row)}")
         return times
+
+    def _has_time(self, weekday_cell: str) -> bool:
+        """Return whether a weekday's cell has a time. Beside a column of times, `1` is a mark."""
+        return mentions_time(weekday_cell) and not (weekday_cell == "1" and self._time_columns)
 
     def _add_end_time(self, text: str, row: Row) -> str:
         """Add the end to a start that has none, if the meeting's duration is known."""

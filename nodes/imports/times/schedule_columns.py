@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from nodes.imports.files.diagnostics import Diagnostic
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.request_rows import (
     CLASSROOMS,
     DATES,
@@ -24,7 +25,17 @@ from nodes.imports.request_rows import (
     WEEKS,
 )
 from nodes.imports.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
-from nodes.imports.tables.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
+from nodes.imports.tables.columns import (
+    DAYS,
+    FROM,
+    HOURS,
+    IGNORED,
+    UNTIL,
+    Column,
+    cell_at,
+    field_for_title,
+    truncate_for_message,
+)
 from nodes.imports.tables.table_detection import DetectedTable
 from nodes.imports.times.calendar_names import fold_case, split_words
 from nodes.imports.times.date_columns import are_mostly_datetimes
@@ -32,18 +43,23 @@ from nodes.imports.times.date_parser import is_serial_date, split_date_and_time
 from nodes.imports.times.meeting_rows import RowTimesParser, weekdays_of
 from nodes.imports.times.row_dates import RowDates
 from nodes.imports.times.time_parser import (
+    MeetingTimeParser,
     are_mostly_times,
+    are_weekday_cells,
     are_weekday_initials,
     is_time,
     mentions_time,
     starts_with_time,
 )
+from nodes.imports.times.weekday_columns import map_weekday_row
 from nodes.imports.times.weekdays import TimeParseError, weekdays_of_titles
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
 )
 
 _DIGIT: Final = re.compile(r"\d")
+_CLOCK: Final = r"(?:\d\d?:\d\d(?: ?[ap]m)?|\d{1,4} ?[ap]m)"
+_CLOCK_RANGE: Final = re.compile(rf"(?<![\d:]){_CLOCK} ?[-\u2013] ?{_CLOCK}", re.IGNORECASE)
 _LEGEND: Final = re.compile(r"\([^()]*\)|\[[^][]*\]")
 _ROOM_COUNT_MAX: Final = 10
 """Rows rarely request more rooms than this, so larger numbers are taken as room names."""
@@ -58,7 +74,7 @@ _WEEK_COUNT: Final = re.compile(r"\d+(?:[.,]0+)?|(?:[6-9]|\d\d)[.,]5")
 def resolve_ambiguous_columns(table: DetectedTable) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells."""
     table = replace(table, columns=_map_weekday_letters(table.columns))
-    table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
+    table = _map_exam_columns(map_weekday_row(replace(table, columns=_map_weekday_names(table))))
     table = _map_titles_with_legends(table)
     group, shift = table.column_index(GROUP), table.column_index(SHIFT)
     if group is None or (shift is not None and _has_sections_in_shift(table, shift, group)):
@@ -212,26 +228,67 @@ def _is_count(cell: str) -> bool:
     return number is not None and number <= _ROOM_COUNT_MAX
 
 
-def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnostic]:
-    """Yield a warning for each ignored column that may hold the missing ends, or further meetings."""
+def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Sequence[Diagnostic]:
+    """Return a warning for each ignored column that may hold the missing ends, or further meetings."""
+    notes = Diagnostics()
+    needs_ends = lacks_ends and not table.extra_column_indexes(DURATION)
     for index in table.unused_column_indexes():
         words, cells = words_in(table.columns[index].title), _sample_cells(table, index)
         names_times = any(field_for_title(word, SECTIONS) in (HOURS, FROM, UNTIL, *WEEKDAYS) for word in words)
         counts_hours = 2 * sum(map(_is_number, cells)) > len(cells)  # credits, of which some are ranges
-        if not names_times or counts_hours or not word_set(EXAM_WORDS).isdisjoint(words):
+        if needs_ends and _seems_to_hold_times(table, index):
+            times: Sequence[str] = cells
+        elif counts_hours or not word_set(EXAM_WORDS).isdisjoint(words):
             continue
-        if times := [cell for cell in cells if are_mostly_times([cell])]:
-            yield Diagnostic("unused_times", (table.title(index), times[0]))
-    if lacks_ends and not table.extra_column_indexes(DURATION) and (ignored_times := find_ignored_times(table)):
-        yield Diagnostic("unused_times", ignored_times)
+        elif names_times:
+            times = [cell for cell in dict.fromkeys(cells) if _CLOCK_RANGE.search(cell) or are_mostly_times([cell])]
+        else:
+            times = _unmistakable_meetings([cell for cell in cells if mentions_time(cell)])
+        if times:
+            rows = table.rows_with(index, list(filter(mentions_time, table.distinct_cells(index))))
+            notes.add("unused_times", table.title(index), truncate_for_message(times[0]), rows=rows)
+    return notes.all()
+
+
+def _unmistakable_meetings(cells: Sequence[str]) -> Sequence[str]:
+    """Return the cells if most have a day with times, or a range of clock times among other text."""
+    if 2 * len(ranges := list(filter(_CLOCK_RANGE.search, cells))) > len(cells):
+        return ranges
+    with_days = [cell for cell in cells if cell[0].isalpha()]
+    return with_days if 2 * len(with_days) > len(cells) and are_mostly_times(with_days) else ()
+
+
+def unused_days(table: DetectedTable, times_parser: RowTimesParser) -> Sequence[Diagnostic]:
+    """Return a warning for each ignored column that names days on which its rows are not booked."""
+    notes = Diagnostics()
+    for index in table.unused_column_indexes():
+        words, cells = words_in(table.columns[index].title), list(table.distinct_cells(index))
+        if not cells or len(cells) > _SAMPLE_CELLS or not word_set(EXAM_WORDS).isdisjoint(words):
+            continue
+        # Single letters are more often codes for something else, such as `M` for the main campus.
+        names_days = any(field_for_title(word, SECTIONS) == DAYS for word in words)
+        looks_like_days = sum(len(cell) > 1 for cell in cells) > 1 and len(cells) > 2
+        if not (names_days or looks_like_days) or not are_weekday_cells(cells):
+            continue
+        parser, rows = MeetingTimeParser([f"{cell} 8-9" for cell in cells]), []
+        for row in table.rows_with(index, cells):
+            with suppress(TimeParseError):
+                if not weekdays_of(times_parser.hours(row)).issuperset(parser.days_in(cell_at(row, index))):
+                    rows.append(row)
+        if rows:
+            notes.add("unused_days", table.title(index), truncate_for_message(cell_at(rows[0], index)), rows=rows)
+    return notes.all()
 
 
 def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:
     """Return the title and a cell of an ignored column that appears to contain meeting times, or None."""
     for index in table.unused_column_indexes():
-        field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample_cells(table, index)
-        if (field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS) and are_mostly_times(cells)) or are_mostly_datetimes(
-            cells
-        ):
-            return table.title(index), cells[0]
+        if _seems_to_hold_times(table, index):
+            return table.title(index), _sample_cells(table, index)[0]
     return None
+
+
+def _seems_to_hold_times(table: DetectedTable, index: int) -> bool:
+    field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample_cells(table, index)
+    may_name_times = field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS)
+    return (may_name_times and are_mostly_times(cells)) or are_mostly_datetimes(cells)

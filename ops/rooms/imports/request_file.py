@@ -15,7 +15,9 @@ import click
 
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.advice import suggest_columns
 from nodes.imports.courses.sections import SkippedRow
+from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.clients.interrupts import interrupt_on_signals
@@ -176,7 +178,14 @@ def _read_request_file(
         details=details,
         duration=options.duration,
     )
-    parsed_file = read_import_file(file, partial(new_faculties.read, read), ask=not options.yes)
+
+    def suggest(data: bytes, result: RequestImport, warning: Diagnostic) -> str | None:
+        read_again = partial(read, data, faculties=new_faculties.config.faculty_names(), sheets=result.sheets)
+        return suggest_columns(result, warning, lambda columns: read_again(columns=columns))
+
+    parsed_file = read_import_file(
+        file, partial(new_faculties.read, read), ask=not options.yes, suggest_columns=suggest
+    )
     if options.cross_listed:
         parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
     if options.keep_rooms:

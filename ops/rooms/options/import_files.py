@@ -12,7 +12,13 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from nodes.config.cluster import single_host_config
-from nodes.imports.files.diagnostics import DURATION_OPTION, WARNINGS, Diagnostic, InvalidImportFile
+from nodes.imports.files.diagnostics import (
+    DURATION_OPTION,
+    UNUSED_COLUMN_WARNINGS,
+    WARNINGS,
+    Diagnostic,
+    InvalidImportFile,
+)
 from nodes.imports.files.tables import read_content
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
@@ -39,11 +45,9 @@ _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",
     "no_known_faculty": "use --add-faculties, --columns or --faculty ID",
     "no_times": "name the times with --columns",
-    "unused_enrollment": "if it is one, name it seats in --columns",
-    "unused_dates": "to use them, name the column dates in --columns",
-    "unused_times": "if they are the ends, name it until in --columns",
-    "larger_unused": "to use the larger number, name both columns seats in --columns",
 }
+_TRIALS_MAX: Final = 3
+"""The number of warnings for which a file is read again, to try a remedy."""
 
 
 def _parse_kind_option(value: str) -> tuple[str, str]:
@@ -97,11 +101,18 @@ def load_faculty_names(
     return config.faculty_names()
 
 
-def read_import_file(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _Read:
+def read_import_file(
+    path: Path,
+    read: Callable[..., _Read],
+    *,
+    ask: bool = False,
+    suggest_columns: Callable[[bytes, _Read, Diagnostic], str | None] | None = None,
+) -> _Read:
     """Parse a file's content with `read` and print its warnings to stderr.
 
     With `ask`, offer a user at a terminal to read the other sheets that have the same columns. If no table is
-    recognized, raise CommandExit and suggest a helpful option.
+    recognized, raise CommandExit and suggest a helpful option. `suggest_columns` returns the columns that remedy a
+    warning, if any do.
     """
     try:
         with path.open("rb") as file:
@@ -117,7 +128,7 @@ def read_import_file(path: Path, read: Callable[..., _Read], *, ask: bool = Fals
                 parsed_file = read(data, sheets=(ALL_SHEETS,))
     except InvalidImportFile as error:
         raise import_error(path, error) from None
-    print_warnings(parsed_file.notes)
+    print_warnings(parsed_file.notes, suggest_columns and partial(suggest_columns, data, parsed_file))
     return parsed_file
 
 
@@ -126,11 +137,18 @@ def import_error(path: Path, error: InvalidImportFile) -> CommandExit:
     return CommandExit(f"{path}: {printable_text(str(error))}{_import_error_hint(error)}", REFUSED)
 
 
-def print_warnings(notes: Iterable[Diagnostic]) -> None:
+def print_warnings(
+    notes: Iterable[Diagnostic], suggest_columns: Callable[[Diagnostic], str | None] | None = None
+) -> None:
     """Print the import notes that are warnings to stderr."""
+    trials = 0
     for note in notes:
         if note.code in WARNINGS:
             remedy = f"; {_REMEDIES[note.code]}" if note.code in _REMEDIES else ""
+            if suggest_columns and note.code in UNUSED_COLUMN_WARNINGS and trials < _TRIALS_MAX:
+                trials += 1
+                if columns := suggest_columns(note):
+                    remedy = f"; to use the column, add --columns {printable_text(shlex.quote(columns))}"
             echo(f"warning  {printable_text(str(note))}{remedy}", err=True)
 
 

@@ -95,6 +95,7 @@ class ImportReport:
     ) -> None:
         self._parsed_file, self._preview = parsed_file, preview
         self._translate, self._submission = translate, submission
+        self._sections_of_classes = {request.transaction_id: members for members, request in parsed_file.combined}
         self.calendar = None if preview is None else preview.calendar
         self._room_shortages = (
             {} if preview is None else (submission.preview if submission else preview).unassigned_reasons
@@ -183,7 +184,7 @@ class ImportReport:
             first.is_known and not first.former,
             self._booked_times(latest, result) if status == ACCEPTED else (),
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
-            self._describe_room_problem(first, rooms) if status != PENDING else "",
+            self._describe_room_problem(index, first, rooms) if status != PENDING else "",
         )
 
     def _status_and_booking(
@@ -200,13 +201,26 @@ class ImportReport:
             status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
         return status, transaction_id, rooms
 
-    def _describe_room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
+    def _describe_room_problem(self, index: int, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
-        if not request.keeps_room or request.room in rooms or row.is_known or row.former or row.conflict:
+        if not self._parsed_file.keeps_rooms or row.is_known or row.former or row.conflict:
             return ""
-        return self._translate(
-            "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken", room=request.room
-        )
+        problems = list(self._describe_other_named_rooms(self._parsed_file.requests[index], rooms))
+        if request.keeps_room and request.room not in rooms:
+            key = "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken"
+            problems.insert(0, self._translate(key, room=request.room))
+        return "; ".join(problems)
+
+    def _describe_other_named_rooms(self, request: ImportedRequest, rooms: Sequence[str]) -> Iterator[str]:
+        """Describe the named rooms that a request cannot keep, because it has several or the term lacks them."""
+        parsed_file, translate = self._parsed_file, self._translate
+        for section in self._sections_of_classes.get(request.transaction_id, [request]):
+            named_rooms = () if request.keeps_room else parsed_file.room_choices.get(section.transaction_id, ())
+            if lost_rooms := [room for room in named_rooms if room not in rooms]:
+                name = section_name(section.program, section.fit)
+                yield translate("imports.room_left", name=name, rooms=join_with_and(lost_rooms, translate))
+            for room in parsed_file.unknown_rooms.get(section.transaction_id, ()):
+                yield translate("imports.room_unknown", room=room)
 
     def _booked_times(self, row: PreviewRow, result: Result | Res | None) -> Hours:
         """Return a row's booked meetings. A reply repeats those that its request first had."""

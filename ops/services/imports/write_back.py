@@ -28,7 +28,7 @@ from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.placements import PlacedSection
 
-_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online")
+_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online", "other_sheet_row")
 """The import notes that explain why a row requests nothing."""
 
 

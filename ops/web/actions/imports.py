@@ -63,7 +63,7 @@ class ImportJob:
     - `planning`: set while a preview is being computed
     - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`) or to keep its
       rooms (`keeps_rooms`)
-    - `has_chosen_rooms`: whether the user has answered the question about keeping rooms, which precedes sending
+    - `awaits_choices`: whether the user has yet to make these two choices, which precede the first preview
     - `differences`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
     - `refusal`: why the servers refused the changes of an earlier preview
@@ -84,7 +84,7 @@ class ImportJob:
     file_as_read: RequestImport | None = None
     combines: bool = False
     keeps_rooms: bool = False
-    has_chosen_rooms: bool = False
+    awaits_choices: bool = False
     context: ListContext = field(default_factory=ListContext)
     is_sending: bool = False
     differences: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
@@ -111,6 +111,12 @@ class ImportJob:
         """The requests in file order."""
         return self.parsed_file.requests if self.preview is None else self.preview.imported_requests
 
+    @property
+    def has_file_choices(self) -> bool:
+        """Whether the file names rooms that could be kept, or has sections that could be combined."""
+        parsed_file = self.file_as_read or self.parsed_file
+        return bool(parsed_file.named_room_count or parsed_file.combinable)
+
     def apply_file_choices(self) -> None:
         """Apply `combines` and `keeps_rooms` to the file as it was read. Refresh the preview afterwards."""
         parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
@@ -127,7 +133,7 @@ class ImportJob:
         If sending has begun, the remaining requests keep their planned rooms where possible.
         """
         earlier_preview = None if self.submission is None else self.submission.preview
-        self.version += 1
+        self.version, self.awaits_choices = self.version + 1, False
         self.options = self.options._replace(since=default_start_date(whole_term=self.whole_term))
         self.context = self.context._replace(unclear=unreadable_row_sections(self.parsed_file))
         self.record_history_head(history)

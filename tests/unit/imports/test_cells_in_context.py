@@ -198,7 +198,8 @@ def test_row_with_an_unquoted_separator_gets_a_warning():
 @pytest.mark.parametrize(
     ("title", "cells", "expected"),
     [
-        ("Hours north campus", ("", "Tu 14-16", ""), [("unused_times", "Hours north campus", "Tu 14-16")]),
+        ("Hours north campus", ("", "Tu 14-16", ""), [("unused_times", "Hours north campus", "Tu 14-16", 3)]),
+        ("Recitation", ("", "Tu 14-16", "We 9-10"), [("unused_times", "Recitation", "Tu 14-16", 3, 4)]),
         ("Credit hours", ("3", "1-3", "4"), []),
         ("Exam time", ("9:00-11:00",) * 3, []),
     ],

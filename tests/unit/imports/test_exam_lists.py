@@ -108,7 +108,7 @@ def test_start_alone_needs_the_duration_option():
 
 
 def test_duration_option_does_not_hide_an_end_under_an_unknown_title():
-    assert warnings(read("Day;Start;Finish", "Mo;9:00;11:00", duration=60)) == [("unused_times", "Finish", "11:00")]
+    assert warnings(read("Day;Start;Finish", "Mo;9:00;11:00", duration=60)) == [("unused_times", "Finish", "11:00", 2)]
 
 
 def test_end_alone_is_not_taken_for_a_start():

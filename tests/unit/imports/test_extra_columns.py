@@ -133,8 +133,8 @@ def test_other_numbers_are_not_enrollments(title):
         ("Cap,Enrolled", "40,62", "program,hours,seats,-", ("larger_unused", "Enrolled", 2)),
         ("Cap,Enrollment at census", "40,62", None, ("larger_unused", "Enrollment at census", 2)),
         ("Cap,Enrolled", "40,about 60", "program,hours,seats,seats", ("unread_enrollment", "Enrolled", 2)),
-        ("Credits,Current Enrollment", "3,62", None, ("unused_enrollment", "Current Enrollment")),
-        ("Niveau,Verwacht", "300,22", None, ("unused_enrollment", "Verwacht")),
+        ("Credits,Current Enrollment", "3,62", None, ("unused_enrollment", "Current Enrollment", 2)),
+        ("Niveau,Verwacht", "300,22", None, ("unused_enrollment", "Verwacht", 2)),
     ],
 )
 def test_enrollment_that_is_not_used_gets_a_warning(titles, cells, columns, warning):

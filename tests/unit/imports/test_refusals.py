@@ -97,12 +97,15 @@ def test_words_for_times_are_never_taken_for_room_features():
 @pytest.mark.parametrize(
     ("text", "columns"),
     [
-        ("Br;Course Name/Group Name;Instructor;Time\nCE;Art;T1;Mo 9-10\nCE;Law;T2;Mo 9-10\n", "-,program,-,hours"),
+        (
+            "Br;Course Name/Group Name;Instructor;Time\nCE;Art;T1;Mo 9-10\nCE;Law;T2;Mo 9-10\n",
+            "-,program,instructor,hours",
+        ),
         ("Paper;Course Instructor;Venue;Hours\nArt;T1;Hall A;Mo 9-10\nArt;T2;Hall B;Tu 9-10\n", "program,-,-,hours"),
         ("Paper;Slot;minutes\nArt;Mo 9:00;90\nLaw;Tu 9:00;120\n", "program,hours,duration"),
         ("Lecturer;Paper;Slot\nT1;Art;Mo 9-10\nT2;Art;Tu 9-10\nT3;Law;Tu 9-10\n", "-,program,hours"),
         ("deptname;coursenumber;coursesection;meetingtimes\nART;252;A;Mo 9-10\n", "program,program,group,hours"),
-        ("Instructor;Students;Hours\nT1;30;Mo 9-10\n", "-,seats,hours"),
+        ("Instructor;Students;Hours\nT1;30;Mo 9-10\n", "instructor,seats,hours"),
     ],
 )
 def test_suggestion_never_contradicts_a_known_title(text, columns):

@@ -39,6 +39,7 @@ def notes(imported):
         ("Location,Status", "Remote (Zoom),", "online"),
         ("Room,Status", "Remote - open all day,", "online"),
         ("Bldg,Room", "WEB,TBA", "online"),
+        ("Location,Status", "ONL ONL,", "online"),
         ("Sala,Modalidad", ",En línea", "online"),
         ("Location,Instruction Mode", "Main Campus,Fully Online", "online"),
         ("Room,Status", "No room needed,", "online"),

@@ -88,3 +88,33 @@ def test_command_refuses_a_huge_file(monkeypatch, tmp_path):
     path.write_bytes(b"x" * 1_000_001)
     with pytest.raises(CommandExit, match="larger than 1 MB"):
         read_import_file(path, read_rooms)
+
+
+def test_empty_columns_are_dropped_and_a_stray_cell_at_the_edge_is_reported():
+    padding = "," * 16_381
+    data = f"Room,Seats{padding}\nA,30{padding}x\nB,40{padding}\n".encode()
+    assert [row.cells for row in read_candidate_tables(data).tables[0].rows] == [
+        ["Room", "Seats"],
+        ["A", "30"],
+        ["B", "40"],
+    ]
+    assert [note.lines for note in read_rooms(data).notes if note.code == "far_cells"] == [(2,)]
+    sheet = workbook([["Room", "Seats"], ["A", "30"]], change=lambda _, sheet: sheet.write(1, 16_383, "x"))
+    assert [column.title for column in read_rooms(sheet).columns] == ["Room", "Seats"]
+
+
+def test_text_file_with_too_many_cells_is_refused(monkeypatch):
+    monkeypatch.setattr(tables, "CELLS_MAX", 8)
+    assert read_rooms(b"Room,Seats,,,\nA,30,,,\nB,30,,,\nC,30,,,\n").rooms
+    with pytest.raises(InvalidImportFile, match="more than 8 cells"):
+        read_rooms(b"Room,Seats,\nA,30,\nB,30,x\n")
+
+
+@pytest.mark.parametrize(
+    ("filler", "cause"),
+    [(b"," * 2_000_000, "no table"), (b'"\n",,' * 400_000, "no table"), (b"\n" * 3_000_000, "rows")],
+    ids=["long line", "long row", "empty lines"],
+)
+def test_endless_row_or_empty_lines_are_refused(filler, cause):
+    with pytest.raises(InvalidImportFile, match=cause):
+        read_candidate_tables(b"Room,Seats\nA,30," + filler)

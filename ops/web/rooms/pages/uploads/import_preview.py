@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
@@ -110,8 +111,8 @@ class ImportView:
             "may_release": all(
                 may_change_faculty(self._person, row.faculty_id) for row in (preview.missing if preview else ())
             ),
-            "offers_rooms": report.would_keeping_rooms_matter,
-            "kept_rooms": sum(self._unmet_room_preference(row) == "" for row in report.rows) if job.keeps_rooms else 0,
+            "send_label": self._describe_sending(pending),
+            "file_choices": list(self._describe_file_choices()),
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),
@@ -122,9 +123,35 @@ class ImportView:
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
             "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined_classes],
-            "combinable": [cross_listing_in_words(group, translate) for group in parsed_file.combinable],
             "sentence": lambda text: text[:1].upper() + text[1:],
         }
+
+    def _describe_sending(self, pending: int) -> str:
+        """Return the label of the button that sends. For sections, it counts only those that get or change a room."""
+        job, translate = self._import_job, self._translate
+        kinds = Counter[RowKind]()
+        if job.preview is not None and job.parsed_file.has_hours:
+            sent = set(map(id, job.preview.rows_to_send))
+            rows = zip(job.preview.rows, self._report.rows, strict=True)
+            kinds.update(result.kind for row, result in rows if id(row) in sent)
+        booked, changed = kinds[RowKind.NEW], kinds[RowKind.CHANGED]
+        if booked and changed:
+            return f"{translate('imports.book', count=booked)} {translate('imports.and_change', count=changed)}"
+        if booked or changed:
+            return translate("imports.book" if booked else "imports.change_sections", count=booked or changed)
+        return translate("wishes.send", count=pending)
+
+    def _describe_file_choices(self) -> Iterator[str]:
+        parsed_file, translate = self._import_job.parsed_file, self._translate
+        if parsed_file.keeps_rooms:
+            rows = zip(parsed_file.requests, self._report.rows, strict=True)
+            named_rooms = [(parsed_file.room_choices.get(request.transaction_id), row) for request, row in rows]
+            kept = sum(set(rooms) <= set(row.rooms) and not row.room_problem for rooms, row in named_rooms if rooms)
+            yield translate("imports.kept_rooms", count=kept)
+        elif parsed_file.named_room_count:
+            yield translate("imports.ignored_rooms")
+        if parsed_file.combinable:
+            yield translate("cross_listed.separate")
 
     def _row_groups(self) -> dict[str, RowGroup]:
         rows = self._report.results_by_kind

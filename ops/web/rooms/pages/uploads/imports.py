@@ -28,6 +28,7 @@ from ops.services.imports.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.time_zone import today
+from ops.text.row_changes import cross_listing_in_words
 from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
 from ops.web.actions.import_archive import FileStore, ImportFile
 from ops.web.actions.import_sender import ImportSender
@@ -185,8 +186,13 @@ class _ImportPages:
         parsed_file = job.parsed_file
         row_count = len(parsed_file.requests) + len(parsed_file.left_out) + len(parsed_file.problems)
         memory_bytes = estimate_parsed_bytes(job.file.data if job.file else b"", row_count)
-        if parsed_file.requests and not parsed_file.problems:
-            await self._refresh_preview(job, current_user(request))
+        person = current_user(request)
+        # An operator who has just added faculties may act for them only from the next request on.
+        may_send = operator_principal(person) is not None or not _forbidden_faculties(job, self._config, person)
+        if job.has_file_choices and may_send and not parsed_file.problems:
+            job.awaits_choices = True
+        elif parsed_file.requests and not parsed_file.problems:
+            await self._refresh_preview(job, person)
         return RedirectResponse(f"{PATH}/{self._uploads.store(job, memory_bytes)}", 303)
 
     async def add_faculties(self, request: Request) -> Response:
@@ -216,6 +222,10 @@ class _ImportPages:
             return render_template(
                 request, "rooms/unknown_faculties.html", job=job, is_operator=operator_principal(person) is not None
             )
+        if job.awaits_choices or ("elegir" in request.query_params and job.has_file_choices and not job.submission):
+            file = job.file_as_read or job.parsed_file
+            classes = [cross_listing_in_words(group, translations_for(request)) for group in file.combinable]
+            return render_template(request, "rooms/import_choices.html", job=job, file=file, classes=classes)
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
         if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
@@ -270,12 +280,20 @@ class _ImportPages:
         if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
             await self._refresh_preview(job, person)
         elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
-            if self._is_preview_outdated(job, person):
-                await self._refresh_preview(job, person)
-                job.was_outdated = True
-            else:
-                await self._start_sending(request, job, person)
+            await self._send_unless_outdated(request, job, person)
         return RedirectResponse(request.url.path, 303)
+
+    async def _send_unless_outdated(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
+        if job.awaits_choices:  # a script may send without the page's questions
+            await self._refresh_preview(job, person)
+            await job.wait_for_preview()
+            if job.planning is not None or job.submission is not None or job.exceeded_limit is not None:
+                return
+        if self._is_preview_outdated(job, person):
+            await self._refresh_preview(job, person)
+            job.was_outdated = True
+        else:
+            await self._start_sending(request, job, person)
 
     def _is_preview_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
         """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
@@ -329,11 +347,12 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
         indexes = (int(index) for index in map(str, fields.getlist("gana")) if index.isdecimal() and len(index) < 10)
         releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
         job.options = options._replace(overruled=frozenset(indexes), releases_missing=releases)
-    elif choice := fields.get("juntos"):
-        job.combines = choice == "1"
-        job.apply_file_choices()
-    elif choice := fields.get("aulas"):
-        job.keeps_rooms, job.has_chosen_rooms = choice == "conservar", True
+    elif "elegidas" in fields or "juntos" in fields or "aulas" in fields:
+        # A browser omits an empty checkbox, so `elegidas` says that the form had both.
+        if "elegidas" in fields or "juntos" in fields:
+            job.combines = fields.get("juntos") == "1"
+        if "elegidas" in fields or "aulas" in fields:
+            job.keeps_rooms = fields.get("aulas") == "conservar"
         job.apply_file_choices()
     else:
         return False

@@ -1,0 +1,162 @@
+"""An import accounts for the columns and sheets that it leaves out, and its advice never makes a result worse."""
+
+from __future__ import annotations
+
+import pytest
+
+from nodes.imports.advice import suggest_columns
+from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
+from nodes.imports.requests import read_requests
+from projections.rooms.domain.meeting_times import format_hours_compactly
+from tests.unit.imports.files import workbook
+from tests.unit.rooms.planning.campus import TERM
+from tests.unit.rooms.planning.registrar import Registrar
+
+
+def read(data, **options):
+    data = data.encode() if isinstance(data, str) else data
+    return read_requests(data, TERM, {1: "Science", 2: "Arts"}, **{"faculty_id": 1} | options)
+
+
+def hours(imported):
+    return [format_hours_compactly(request.fit.hours) for request in imported.requests]
+
+
+def warnings(imported):
+    return [(note.code, *note.about, *note.lines) for note in imported.notes if note.code in WARNINGS]
+
+
+def refusal(text, **options):
+    with pytest.raises(InvalidImportFile) as raised:
+        read(text, **options)
+    return raised.value
+
+
+@pytest.mark.parametrize(
+    ("titles", "marks"),
+    [
+        ("M,T,W,TH,F,S,SU", ",T,,TH,,,"),
+        ("M,Tu,W,Th", ",x,,x"),
+        ("U,M,T,W,R,F,S", "N,N,Y,N,Y,N,N"),
+        ("Sun,Mon,Tues,Weds,Thurs,Fri", "0,0,1,0,1,0"),
+        ("L,M,MI,J,V,S", ",X,,X,,"),
+        ("MON_IND,TUE_IND,WED_IND,THU_IND,FRI_IND", ",Y,,Y,"),
+        ("Days,M,T,W,TH,F", "TR,,T,,TH,"),
+        ("Mon,Tue,Wed,Thu,Fri,Fee", ",Y,,Y,,Y"),
+    ],
+)
+def test_row_of_weekday_columns_is_read_whole(titles, marks):
+    imported = read(f"Course,{titles},Time\nArt,{marks},9-10\n")
+    assert (hours(imported), warnings(imported)) == (["TU TH 09:00-10:00"], [])
+
+
+@pytest.mark.parametrize(
+    ("titles", "marks", "days"),
+    [("Mon,Tsd,Wed", "x,x,", "MO TU"), ("M,W,TH", "x,x,x", "MO WE TH"), ("M,Seats,TH", "x,9,x", "MO TH")],
+)
+def test_row_of_weekday_columns_that_is_partly_known_is_refused_with_working_columns(titles, marks, days):
+    text = f"Course,{titles},Time\nArt,{marks},9-10\n"
+    error = refusal(text)
+    assert (error.diagnostic.code, error.required_options) == ("partial_week", [])
+    assert hours(read(text, columns=error.columns)) == [f"{days} 09:00-10:00"]
+
+
+def test_section_that_lost_a_day_in_earlier_releases_keeps_its_id_and_is_a_change():
+    header, row = "Course,Section,M,T,W,TH,F,Time\n", "Art,A,,{},,TH,,9-10\n"
+    [released], [request] = (
+        read("Course,Section,Hours\nArt,A,Th 9-10\n").requests,
+        read(header + row.format("T")).requests,
+    )
+    assert request.transaction_id == released.transaction_id
+    registrar = Registrar()
+    registrar.send("Art,A,Th 9-10\n", "Course,Section,Hours\n")
+    registrar.send(row.format("T"), header)
+    assert (registrar.kinds(), len(registrar.sections())) == (["changed"], 1)
+
+
+@pytest.mark.parametrize("cell", ["Online", "Online Discussion", "Lab - Online"])
+def test_section_whose_type_is_online_is_skipped(cell):
+    imported = read(
+        f"Course,Hours,Schedule Type,Room\nArt,Mo 8-9,Lecture,\nLaw,Tu 8-9,{cell},\nZoo,We 8-9,{cell},A-1\n"
+    )
+    assert [request.program for request in imported.requests] == ["Art", "Zoo"]
+    assert [(note.code, note.lines) for note in imported.notes] == [("online", (3,))]
+
+
+def test_online_under_an_unknown_title_gets_a_warning_with_the_rows_that_get_a_room():
+    cells = "Online exams,", "Remote Sensing,", "Online hybrid,", "Online,A-1", "Virtual,"
+    rows = "".join(f"Art {number},Mo 8-9,{cell}\n" for number, cell in enumerate(cells))
+    imported = read(f"Course,Hours,Attr,Room\n{rows}Law,TBA,Online,\n")
+    assert warnings(imported) == [("unused_online", "Attr", "Online exams", 2, 6)]
+
+
+def test_times_among_other_text_get_a_warning_before_rooms_are_booked_for_the_whole_week():
+    imported = read("Course,Cap,Slots\nArt,20,[]\nLaw,20,[MW 0900am-1030am Hall]\n")
+    assert warnings(imported) == [("unused_times", "Slots", "[MW 0900am-1030am Hall]", 3)]
+
+
+def test_times_without_a_course_get_a_warning():
+    assert warnings(read("Course,Hours\nArt,Mo 8-9\n,Fr 8-9\n")) == [("nameless_meeting", 3)]
+
+
+def test_unused_days_get_a_warning_with_the_rows_that_lack_them():
+    imported = read("Course,Days,Time,Other days\nArt,MW,8-9,F\nLaw,TR,8-9,R\nZoo,F,8-9,\n")
+    assert warnings(imported) == [("unused_days", "Other days", "F", 2)]
+
+
+@pytest.mark.parametrize(
+    ("title", "cells", "columns"),
+    [
+        ("Recitation", ("Tu 14-16", "We 9-10"), "program,hours,instructor,hours"),
+        ("Verwacht", ("30", "45"), "program,hours,instructor,seats"),
+        ("Recitation", ("Tu 14-16", "Mo 8:30-10"), None),  # overlaps the lecture, so the row would be unclear
+    ],
+)
+def test_columns_are_suggested_for_a_warning_only_if_they_lose_nothing(title, cells, columns):
+    text = f"Course,Hours,Teacher,{title}\nArt,Mo 8-9,Ruiz,{cells[0]}\nLaw,Mo 8-9,Paz,{cells[1]}\n"
+    imported = read(text)
+    [warning] = imported.notes
+    assert suggest_columns(imported, warning, lambda option: read(text, columns=option)) == columns
+
+
+def test_suggested_columns_keep_everything_that_known_titles_would_give():
+    text = "Subj,#,Sec,{},Teacher,Aula,Enrolled,Maximum Enrollment\nGEO,110,A,MW 3pm-4pm,Ruiz,B-12,0,70\n"
+    columns = refusal(text.format("Pattern")).columns
+    assert read(text.format("Pattern"), columns=columns).requests == read(text.format("Hours")).requests
+
+
+HEADER = ["No.", "Course", "Hours"]
+ROWS = [["Art", "Mo 8-9"], ["Art", "Mo 8-9"], ["Law", "Tu 8-9"]]
+
+
+def sheets(*lists, names=""):
+    numbered = [[HEADER, *([str(number), *row] for number, row in enumerate(rows, 1))] for rows in lists]
+    return workbook(*numbered, names=names)
+
+
+def test_sheet_that_only_repeats_the_list_is_not_advised_and_counts_once():
+    data = sheets(ROWS, ROWS[::-1])
+    imported = read(data)
+    assert (imported.similar_sheets, warnings(imported)) == ((), [])
+    assert read(data, sheets=["*"]).requests == imported.requests
+
+
+def test_sheet_with_further_rows_is_advised_and_adds_only_those():
+    data = sheets(ROWS, [ROWS[2], ROWS[0], ["Zoo", "We 8-9"]])
+    imported = read(data)
+    assert imported.similar_sheets == ["Hoja2"]
+    assert hours(read(data, sheets=["*"])) == [*hours(imported), "WE 08:00-09:00"]
+
+
+def test_equal_sheets_of_different_faculties_are_both_read():
+    imported = read(sheets(ROWS[2:], ROWS[2:], names="Science,Arts"), faculty_id=None, sheets=["*"])
+    assert [request.faculty_id for request in imported.requests] == [1, 2]
+
+
+def test_every_section_that_leaves_its_named_room_is_listed():
+    registrar = Registrar()
+    rows = "Art,A,10,Mo 8-10,plain,K\nLaw,A,10,Mo 8-10,large,K\nZoo,A,10,Tu 8-10,Attic 3,\nBio,A,10,We 8-10,plain,\n"
+    registrar.preview(rows, "Course,Section,Seats,Hours,Room,XListings\n", cross_listed=True, keeps_rooms=True)
+    combined, unknown = registrar.report.rows_losing_named_rooms
+    assert combined.room_problem == {"plain": "Law A leaves large", "large": "Art A leaves plain"}[combined.rooms[0]]
+    assert unknown.room_problem == "Attic 3 is not a room of this term"
