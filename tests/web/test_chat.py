@@ -481,8 +481,8 @@ def test_presence_in_a_large_group_is_shown_as_a_count_instead_of_names(
 def test_operators_make_links_that_open_a_session_of_30_days(browse, visit):
     operator = browse("/mensajes")
     visit.check_look(operator, "chat-people")
-    operator.fill("main [type=search]", "lui")
-    operator.press_enter("main [type=search]")
+    operator.fill("[type=search]:not(#site-search)", "lui")
+    operator.press_enter("[type=search]:not(#site-search)")
     assert operator.url.endswith("/mensajes?q=lui")
     operator.click("Crear un enlace para luis")
     shown = visit.show(operator)

@@ -73,7 +73,7 @@ def test_requests_are_found_by_program_and_result(site, browse):
     page = browse("/solicitudes?programa=musica&resultado=confirmed")
     assert re.search(r"B\d\d-C\d\d.* B\d\d-L\d\d\s*reservada", page.text("#requests tbody tr"))
     page.goto("/solicitudes")
-    page.fill("main [type=search]", "musica")
+    page.fill("[name=programa]", "musica")
     page.select("Resultado", "denegada")
     page.click("Filtrar")
     assert "900 salones y 2 laboratorios" in page.text("#requests tbody tr")
