@@ -112,9 +112,8 @@ def import_request_file(
     details, history = _read_term_and_import_history(target)
     parsed_file = _read_request_file(file, target.term, faculty_id, details, options, new_faculties)
     target = target._replace(config=new_faculties.config)
-    terminal = _Terminal(
-        parsed_file, target, ListContext(history, unreadable_row_sections(parsed_file)), yes=assume_yes
-    )
+    context = ListContext(history, unreadable_row_sections(parsed_file), is_operator=can_bypass_faculties(config))
+    terminal = _Terminal(parsed_file, target, context, yes=assume_yes)
     is_previewable = parsed_file.requests and not parsed_file.problems
     preview = terminal.preview(_build_import_options(options, target)) if is_previewable else None
     mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, target.term, _SAY))
