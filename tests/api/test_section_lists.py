@@ -291,7 +291,7 @@ def test_rows_keep_their_rooms_and_exceptions_through_successive_lists(api, writ
     law = {"id": 50124, "faculty": 1, "program": "Law", "seats": 35, "hours": "Mo 8-10", "room": "A-1"}
     first = writer.send_list([law, art, law | {"id": 50125, "program": "Bio", "room": "Z-9"}], "?whole_term=true")
     assert [row["rooms"] for row in first["sections"]] == [["A-3"], ["A-2"], []]
-    assert first["sections"][0]["notes"] == ["A-1 does not suit it"]
+    assert first["sections"][0]["notes"] == ["A-1: 35 students, 30 seats"]
     assert "no room Z-9" in first["sections"][2]["reason"]
     transaction_id = first["sections"][1]["transaction_id"]
     writer.call("DELETE", f"/faculties/1/requests/{transaction_id}?on=2026-09-14&reason=ill")

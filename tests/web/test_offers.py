@@ -6,6 +6,8 @@ from itertools import count
 
 import pytest
 
+from tests.web.client import Upload
+
 SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
 NUMBERS = count(1)
 ROOMS = "Room,Building,Seats,Equipment\nA-1,A,48,\nA-2,A,120,projector\n"
@@ -144,6 +146,40 @@ def test_coordinator_may_not_book_a_room_that_is_too_small(term, import_list, op
     page = open_denial("faculty:1", "program:1/*")
     assert not page.links("Use a room that is too small…")
     assert page.post(f"{page.url}/oferta", {"id": term, "oferta": "menor", "aula": f"{term}-1"}).status == 403
+
+
+def preview_list_with_rooms(browse, term, *principals, language="en"):
+    page = browse(f"/pedir/lista?periodo={term}", *principals, language=language)
+    rows = f"Faculty,Course,Students,Hours,Room\n1,Art,49,Tu 10-12,{term}-1\n1,Law,50,We 10-12,{term}-1\n"
+    page.upload("#archivo", Upload("list.csv", rows.encode()))
+    page.submit()
+    if page.count("[name=aulas]") and page.count("button.main"):  # the question whether to keep the rooms
+        page.submit()
+    return page
+
+
+def test_import_keeps_a_room_that_is_too_small_only_where_an_operator_says_so(site, browse, term):
+    page = preview_list_with_rooms(browse, term, "faculty:1", "program:1/*")
+    assert f"{term}-1: 49 students, 48 seats" in page.text("#displaced")
+    assert not page.count("[name=conserva]")
+    assert page.post(page.url, {"sobrecupo": "1", "conserva": "0"}).status == 403
+
+    page = preview_list_with_rooms(browse, term)
+    page.check("[name=conserva][value='0']")
+    page.click("Plan again with the ticked rooms")
+    assert ("Art" in page.text("#over_capacity"), "Art" in page.text("#displaced")) == (True, False)
+    page.submit()
+    assert site.run("allocations", "--term", term).count(f"{term}-1") == 1
+    assert "49 students, 48 seats" in browse(f"/hoy?periodo={term}", language="en").text("#over_capacity")
+    assert "2 unchanged" in preview_list_with_rooms(browse, term).text("main")
+
+
+@pytest.mark.parametrize("language", ["es", "en"])
+def test_look_of_an_import_that_keeps_a_small_room(browse, term, check_look, language):
+    page = preview_list_with_rooms(browse, term, language=language)
+    page.check("[name=conserva][value='0']")
+    page.click(page.find("[name=sobrecupo]"))
+    check_look(page, "import-small-room")
 
 
 @pytest.mark.parametrize("language", ["es", "en"])

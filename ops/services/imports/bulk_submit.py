@@ -173,6 +173,7 @@ class BulkSubmission:
         self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
         self._effective_date, self._first_day = preview.since, str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
+        self._over_capacity_keys = {row.wish.key for row in rows if row.is_over_capacity}
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_transaction_id = preview.moves, str(uuid4())
         self._original_requests = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
@@ -496,6 +497,8 @@ class BulkSubmission:
             request.transaction_id,
             fit=requirements_to_send(request.fit, self._effective_date),
             planned=self._planned_rooms.get(request.transaction_id),
+            planned_only=request.key in self._over_capacity_keys,
+            over_capacity=request.key in self._over_capacity_keys,
             attribution=attribution if any(attribution) else None,
         )
 

@@ -203,12 +203,15 @@ class ImportReport:
 
     def _describe_room_problem(self, index: int, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
-        if not self._parsed_file.keeps_rooms or row.is_known or row.former or row.conflict:
+        if not (request.keeps_room or self._parsed_file.keeps_rooms) or row.is_known or row.former or row.conflict:
             return ""
         problems = list(self._describe_other_named_rooms(self._parsed_file.requests[index], rooms))
         if request.keeps_room and request.room not in rooms:
-            key = "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken"
-            problems.insert(0, self._translate(key, room=request.room))
+            key = "imports.room_taken"
+            if row.is_room_unsuitable:
+                key = "imports.room_too_small" if row.small_room_seats else "imports.room_unsuitable"
+            students = (request.fit or ANY).seats
+            problems.insert(0, self._translate(key, room=request.room, students=students, seats=row.small_room_seats))
         return "; ".join(problems)
 
     def _describe_other_named_rooms(self, request: ImportedRequest, rooms: Sequence[str]) -> Iterator[str]:

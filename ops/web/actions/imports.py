@@ -123,7 +123,8 @@ class ImportJob:
         if self.combines:
             parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
         self.parsed_file = parsed_file.with_named_rooms() if self.keeps_rooms else parsed_file
-        self.options = self.options._replace(overruled=frozenset())  # the rows have other indexes now
+        # The rows have other indexes now.
+        self.options = self.options._replace(overruled=frozenset(), over_capacity=frozenset())
 
     async def refresh_preview(
         self, config: ClusterConfig, history: RequestHistory, wait_s: float = PREVIEW_WAIT_S

@@ -100,7 +100,9 @@ class DryRun:
             result = without_past_rooms(ReadResult(result), self.state, key, today(self._now_us)).answer
         return result
 
-    def decide_request(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Decision:
+    def decide_request(
+        self, request: ImportedRequest, planned_room_id: str | None, term: str, over_capacity: bool = False
+    ) -> Decision:
         reserve = Reserve(
             transaction_id=request.transaction_id,
             faculty_id=request.faculty_id,
@@ -112,12 +114,16 @@ class DryRun:
             labs=request.labs,
             fit=requirements_to_send(request.fit, self.since),
             planned=planned_room_id,
+            planned_only=over_capacity,
+            over_capacity=over_capacity,
             accept=True,
         )
         return self._decide(reserve)
 
-    def reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
-        decision = self.decide_request(request, planned_room_id, term)
+    def reserve(
+        self, request: ImportedRequest, planned_room_id: str | None, term: str, over_capacity: bool = False
+    ) -> Result:
+        decision = self.decide_request(request, planned_room_id, term, over_capacity)
         self._apply_decision(decision)
         if isinstance(decision.answer, Proposal):  # it was already pending
             decision = self._decide(Answer(request.transaction_id, request.faculty_id, accept=True))

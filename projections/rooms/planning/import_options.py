@@ -9,7 +9,9 @@ from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.term_bookings import ImportHistory
 
 
-@added_fields("since", "list_name", "adopts", "overruled", "releases_missing", later=[("is_past_locked",)])
+@added_fields(
+    "since", "list_name", "adopts", "overruled", "releases_missing", later=[("is_past_locked",), ("over_capacity",)]
+)
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
 
@@ -26,6 +28,7 @@ class ImportOptions(NamedTuple):
     overruled: The indexes of the rows that win their conflicts, and may take over such a booking.
     releases_missing: Release the bookings whose rows have left the list.
     is_past_locked: Set by the preview if the term's rules make every row begin today.
+    over_capacity: The indexes of the rows that keep the rooms that they name although those have too few seats.
     """
 
     again: bool = False
@@ -40,6 +43,7 @@ class ImportOptions(NamedTuple):
     overruled: frozenset[int] = frozenset()
     releases_missing: bool = False
     is_past_locked: bool = False
+    over_capacity: frozenset[int] = frozenset()
 
 
 @added_fields("is_operator")

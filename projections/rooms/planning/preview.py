@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from copy import copy
 from functools import partial
 from typing import TypeAlias
@@ -149,7 +149,9 @@ class ImportPreview:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])
         return preview
 
-    def _keep_rooms(self, rows: list[PreviewRow], indexes: Iterable[int], term: str) -> list[int]:
+    def _keep_rooms(
+        self, rows: list[PreviewRow], indexes: Iterable[int], term: str, over_capacity: Set[int]
+    ) -> list[int]:
         """Give each new section the room that its row names if it fits and is free, and return those sections."""
         kept_indexes = []
         for index in indexes:
@@ -157,10 +159,14 @@ class ImportPreview:
             if not (request.keeps_room and _is_plannable_section(request)):
                 continue
             open_term = self._dry_run.term(term)
+            rows[index] = rows[index]._replace(small_room_seats=_seats_if_too_small(request, open_term))
+            is_over_capacity = index in over_capacity and rows[index].small_room_seats > 0
+            if is_over_capacity:
+                request = _without_enrollment(request)
             if not is_suitable(request.room, request, open_term):
                 rows[index] = rows[index]._replace(is_room_unsuitable=True)
             elif is_suitable(request.room, request, open_term, must_be_free=True):
-                rows[index] = rows[index]._replace(planned=request.room)
+                rows[index] = rows[index]._replace(planned=request.room, is_over_capacity=is_over_capacity)
                 self._reserve_rows(rows, [index], term)
                 kept_indexes.append(index)
         return sorted(kept_indexes, key=lambda index: rows[index].wish.faculty_id)
@@ -172,7 +178,7 @@ class ImportPreview:
         sent_indexes = [index for index, row in enumerate(rows) if not row.is_refused]
         new_indexes = [index for index in sent_indexes if not rows[index].is_known and index not in changed_indexes]
         # These go first, because any other request could take their rooms.
-        kept_indexes = self._keep_rooms(rows, new_indexes, term)
+        kept_indexes = self._keep_rooms(rows, new_indexes, term, options.over_capacity)
         sent_indexes, new_indexes = (sorted(set(part) - set(kept_indexes)) for part in (sent_indexes, new_indexes))
         section_indexes = []
         for index in () if options.in_order else new_indexes:
@@ -219,7 +225,8 @@ class ImportPreview:
         for index in indexes:
             row = rows[index]
             if not row.seq:
-                rows[index] = row._replace(result=self._dry_run.reserve(row.request, row.planned, term))
+                result = self._dry_run.reserve(row.request, row.planned, term, row.is_over_capacity)
+                rows[index] = row._replace(result=result)
             elif row.wish.key in self._dry_run.moved:
                 rows[index] = row._replace(result=self._dry_run.stored_result(row.request))
 
@@ -309,6 +316,17 @@ class ImportPreview:
         if row.planned is None or row.wish.fit is None:
             return False
         return is_suitable(row.planned, row.wish, self._dry_run.term(term), must_be_free=True)
+
+
+def _seats_if_too_small(request: ImportedRequest, term: Term) -> int:
+    """Return the seats of the room that a row names if that room lacks nothing but seats, or else 0."""
+    if is_suitable(request.room, request, term) or not is_suitable(request.room, _without_enrollment(request), term):
+        return 0
+    return term.catalog.rooms[term.catalog.ids.index(request.room)].seats
+
+
+def _without_enrollment(request: ImportedRequest) -> ImportedRequest:
+    return request._replace(fit=(request.fit or ANY)._replace(seats=0))
 
 
 def _as_cross_listed_member(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:

@@ -41,7 +41,7 @@ class UnpairedBooking(NamedTuple):
     "hand_bookings",
     "times",
     "other_lists",
-    later=[("effects", "exceptions", "is_room_unsuitable", "has_other_room")],
+    later=[("effects", "exceptions", "is_room_unsuitable", "has_other_room"), ("small_room_seats", "is_over_capacity")],
 )
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
@@ -65,6 +65,8 @@ class PreviewRow(NamedTuple):
     exceptions: The corrections that give its new request the cancelled and moved meetings of the one it replaces.
     is_room_unsuitable: Whether it could not have the room that it names even if that were free.
     has_other_room: Whether it names another room than its last import kept, while this import does not keep rooms.
+    small_room_seats: The seats of the room that it names, if that room lacks nothing but seats.
+    is_over_capacity: Whether it keeps that room anyway.
     """
 
     wish: ImportedRequest
@@ -93,6 +95,8 @@ class PreviewRow(NamedTuple):
     exceptions: Sequence[CorrectPlacements] = ()
     is_room_unsuitable: bool = False
     has_other_room: bool = False
+    small_room_seats: int = 0
+    is_over_capacity: bool = False
 
     @property
     def request(self) -> ImportedRequest:

@@ -45,7 +45,11 @@ FOLDED_MAX: Final = 2_000
 
 
 class TableRow(NamedTuple):
-    """A row's result with its texts. `choice` is the row's index if the user may let it win its conflict."""
+    """A row's result with its texts.
+
+    `choice` is the row's index if the user may let it win its conflict, and `keep_choice` if they may keep its room
+    although that is too small.
+    """
 
     result: RowResult
     description: str
@@ -58,6 +62,7 @@ class TableRow(NamedTuple):
     had: int = 0
     choice: int | None = None
     is_chosen: bool = False
+    keep_choice: int | None = None
 
 
 class RowGroup(NamedTuple):
@@ -158,8 +163,11 @@ class ImportView:
         refused = [row for row in rows[RowKind.UNPLACED] if row.former_rooms]
         changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
         unplaced = sorted(rows[RowKind.UNPLACED], key=attrgetter("is_repeated"))
+        preview_rows = enumerate(self._import_job.preview_rows or ())
+        over_capacity = [self._report.rows[index] for index, row in preview_rows if row.is_over_capacity]
         return {
             "displaced": self._build_row_group(self._report.rows_losing_named_rooms, SHOWN_MAX),
+            "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
             "unclear": self._build_row_group(rows[RowKind.UNCLEAR], SHOWN_MAX),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
@@ -198,11 +206,13 @@ class ImportView:
         if job.preview is None or job.submission is not None:
             return row
         preview_row, is_chosen = job.preview.rows[index], index in job.options.overruled
+        is_operator = self._person is not None and self._person.operator is not None
         is_open = preview_row.conflict is not None and preview_row.conflict.can_be_overruled
         return row._replace(
             had=0 if job.parsed_file.has_hours else preview_row.had,
             choice=index if (is_open or is_chosen) and may_change_faculty(self._person, request.faculty_id) else None,
             is_chosen=is_chosen,
+            keep_choice=index if preview_row.small_room_seats and is_operator else None,
         )
 
     def _describe_request(self, request: ImportedRequest) -> str:

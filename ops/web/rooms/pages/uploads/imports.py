@@ -343,10 +343,13 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     elif choice := fields.get("cambios"):
         replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
         job.options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
+    elif "sobrecupo" in fields:
+        if person.operator is None:
+            raise HTTPException(403)
+        job.options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
     elif "conflictos" in fields or "faltantes" in fields:
-        indexes = (int(index) for index in map(str, fields.getlist("gana")) if index.isdecimal() and len(index) < 10)
         releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
-        job.options = options._replace(overruled=frozenset(indexes), releases_missing=releases)
+        job.options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
     elif "elegidas" in fields or "juntos" in fields or "aulas" in fields:
         # A browser omits an empty checkbox, so `elegidas` says that the form had both.
         if "elegidas" in fields or "juntos" in fields:
@@ -357,6 +360,10 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     else:
         return False
     return True
+
+
+def _ticked_rows(fields: FormData, name: str) -> frozenset[int]:
+    return frozenset(int(index) for index in map(str, fields.getlist(name)) if index.isdecimal() and len(index) < 10)
 
 
 def _parse_optional_date(text: str) -> date | None:
