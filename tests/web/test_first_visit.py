@@ -19,6 +19,7 @@ def test_first_steps_lead_from_a_trial_booking_to_a_full_calendar(tmp_path):
         page.upload("#archivo", Upload(rooms.filename, rooms.content))
         page.submit()
         page.submit()
+        assert page.texts("main .main") == ["Set term dates"]
 
         page.click(page.find('.day-grid a[href*="aula=A-101"][href*="desde=14:00"]'))
         page.fill("First day", "2026-08-03")
