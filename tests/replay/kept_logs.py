@@ -14,6 +14,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import date
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -134,6 +135,7 @@ def full_history() -> Driver:
     add_activated_history(driver)
     add_second_level_history(driver)
     add_requests_history(driver)
+    restore_meeting_in_pause(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))
@@ -304,6 +306,18 @@ def cancel_bookings(driver: Driver) -> None:
         driver.do(BookingEditor(booking, base).select_meeting(meeting.day).cancel())
     history = RequestHistory.of(driver.batches)
     driver.do(inverse_of(history, history.seq, "restore", "operator:ana", "recovered"))
+
+
+def restore_meeting_in_pause(driver: Driver) -> None:
+    """Cancel two weeks of a series, and restore one of their meetings. Only format level 2 stores that."""
+    term, name = "2029-1", "paused"
+    requirements = Requirements(hours=parse_meeting_times(["FR 08:00-10:00"]), group=name)
+    driver.do(Reserve(name, 1, "F1", 1, "P1", term, 1, 0, False, requirements, accept=True))
+    pause = CorrectPlacements("pause", term, "operator:ana", "trip", amendments=(Amendment(1, name, cancels=True),))
+    driver.do(pause._replace(first="2029-02-12", last="2029-02-25"))
+    [booking] = RequestHistory.of(driver.batches).bookings_with_id(name)
+    base = CorrectPlacements("restore in pause", term, "operator:ana", "back early")
+    driver.do(BookingEditor(booking.to_state(), base).restore_meeting(date(2029, 2, 23)))
 
 
 def projections() -> tuple[Projection, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import date
 
 import pytest
 
@@ -10,6 +11,7 @@ from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
 from ops.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
+from projections.rooms.domain.series import Series
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import ATTRIBUTED, NAME, TYPES
 from projections.rooms.history.export import EventExporter
@@ -62,6 +64,13 @@ def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:
     assert FORMAT in {summary["format"] for summary in summaries}
     stored_kinds = [kind.rpartition("/") for summary in summaries for kind in summary["kinds"]]
     assert current_event_kinds() <= {f"{name}/{int(version) % ATTRIBUTED}" for name, _, version in stored_kinds}
+
+
+def test_stored_series_keeps_its_restored_meeting() -> None:
+    with open_stored_log("rooms-restored") as log:
+        [booking] = RequestHistory.of(log.batches()).bookings_with_id("paused")
+    series = Series.of(booking.requirements, booking.calendar)
+    assert [meeting.day for meeting in series.restored_meetings] == [date(2029, 2, 23)]
 
 
 def test_no_export_or_summary_has_the_hash_of_a_secret() -> None:
