@@ -6,6 +6,7 @@ from typing import Final
 
 from nodes.config.mail import MailConfig, is_mail_address
 from ops.text.actors import person_in_words, role_in_words
+from ops.text.effects import meeting_changes_in_words
 from ops.text.placements import append_date_limits, booked_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
@@ -77,9 +78,13 @@ def _describe_notice(history: RequestHistory, notice: Notice, now: Moment, trans
     lines = [after.full_name, translate("mail.when", when=when, term=after.term.name)]
 
     if notice.kind == notices.CHANGED:
-        lines += step_sentences(notice.change, translate, now)
-        if (unplaced := net_effect(notice.change, now).unplaced) is not None:
-            no_room = append_date_limits(translate("effects.no_room"), unplaced, translate)
+        phrases = meeting_changes_in_words(notices.effect_of_new_dates(notice.change, now), translate)
+        lines += [phrase[0].upper() + phrase[1:] for phrase in phrases]
+        effect = net_effect(notice.change, now)
+        if notices.is_visible(effect):
+            lines += step_sentences(notice.change, translate, now)
+        if effect.unplaced is not None:
+            no_room = append_date_limits(translate("effects.no_room"), effect.unplaced, translate)
             lines.append(translate("mail.where", rooms=no_room))
     else:
         lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))

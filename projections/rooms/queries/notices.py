@@ -10,12 +10,14 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.effects import BookingEffect, effect_between
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Step
-from projections.rooms.history.store import CLOSED, HELD, RequestHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
 
 FACULTY_PREFIX: Final = "faculty:"
@@ -28,7 +30,7 @@ EXPIRED: Final = "expired"
 CANCELLED: Final = "cancelled"
 CHANGED: Final = "changed"
 
-_CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermClosed"))
+_CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermClosed", "TermDated"))
 
 
 class Notice(NamedTuple):
@@ -68,7 +70,13 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, St
         return
     event_type = history.event_type(seq)
     is_change = event_type in _CHANGE_EVENTS
-    for step in _steps_of_term_closing(history, seq) if event_type == "TermClosed" else history.steps_at(seq):
+    if event_type == "TermClosed":
+        steps = _steps_of_term_closing(history, seq)
+    elif event_type == "TermDated":
+        steps = _steps_of_new_dates(history, seq)
+    else:
+        steps = iter(history.steps_at(seq))
+    for step in steps:
         booking = step.after
         if booking.owner and step.role != REQUESTER_ROLE and owner_of(step.person or "") != booking.owner:
             yield f"{OWNER_PREFIX}{booking.owner}", step
@@ -83,6 +91,30 @@ def _steps_of_term_closing(history: RequestHistory, seq: int) -> Iterator[Step]:
         if term.closed_seq == seq:
             bookings = history.bookings(term.name, [CLOSED])
             yield from (booking.step_at(seq) for booking in bookings if booking.dropped_times)
+
+
+def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[Step]:
+    """Yield a step for each confirmed booking whose meetings change with its term's dates."""
+    [term] = (term for term in history.terms.values() if seq in term.date_change_seqs)
+    if term.calendar_at(seq - 1) is None:
+        return
+    differs_by_hours: dict[Hours, bool] = {}  # thousands of bookings share a few times
+    for booking in history.bookings(term.name):
+        step = booking.step_at(seq)
+        if step.after.state != CONFIRMED:
+            continue
+        if (hours := step.after.hours) not in differs_by_hours:
+            old_meetings, new_meetings = (each.dated_times(Times.of(hours)).occurrences() for each in step)
+            differs_by_hours[hours] = old_meetings != new_meetings
+        if differs_by_hours[hours]:
+            yield step
+
+
+def effect_of_new_dates(change: Step, now: Moment) -> BookingEffect:
+    """Return the upcoming meetings that new dates of the term added or removed, which `net_effect` leaves out."""
+    old = change.before.to_state()
+    new = old if old.calendar is None else old._replace(calendar=change.after.calendar)
+    return effect_between(without_ended_meetings(old, now), without_ended_meetings(new, now))
 
 
 def _build_notice(causes: list[Step], last_seq: int, now: Moment) -> Notice | None:
@@ -109,10 +141,10 @@ def _classify_change(change: Step, now: Moment) -> str | None:
         return EXPIRED if after.step_at(after.ended_seq).kind == "Expired" else REJECTED
     if before.state == HELD:
         return APPROVED
-    return CHANGED if _is_visible(net_effect(change, now)) else None
+    return CHANGED if is_visible(net_effect(change, now)) or is_visible(effect_of_new_dates(change, now)) else None
 
 
-def _is_visible(effect: BookingEffect) -> bool:
+def is_visible(effect: BookingEffect) -> bool:
     """Return whether people would notice an effect. An import also updates fields that only record a booking's row."""
     old, new = effect.old_requirements, effect.requirements
     has_new_values = (old.seats, old.name, old.needs, old.details) != (new.seats, new.name, new.needs, new.details)

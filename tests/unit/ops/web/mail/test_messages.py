@@ -214,6 +214,43 @@ def test_closing_a_term_is_news_only_before_the_last_meeting(campus, time, recip
     assert list(campus.mail()) == recipients
 
 
+def add_break(campus):
+    campus.run(
+        SetTermDates("break", TERM, OPERATOR, pauses=(("2026-10-12", "2026-10-12", "Strike"),), attribution=OLGA)
+    )
+
+
+def test_new_term_dates_are_news_only_for_the_bookings_that_lose_meetings(campus):
+    campus.book_course()
+    campus.book_course("Physics", "TU 08:00-10:00")
+    campus.ask()
+    campus.mail()
+    add_break(campus)
+    [draft] = campus.mail().values()
+    assert draft[:2] == ("science@example.edu", "Room booking changed: Calculus")
+    assert lines_of(draft)[2:] == ["No longer meets October 12, 8:00–10:00, in Ceiba", "Changed by Olga Núñez."]
+
+
+def test_new_term_dates_and_a_move_in_one_range_are_both_described(campus):
+    campus.book_course()
+    add_break(campus)
+    campus.move()
+    assert lines_of(campus.mail()[FACULTY])[2:4] == [
+        "No longer meets October 12, 8:00–10:00, in Ceiba",
+        "Nogal instead of Ceiba, September 7 to December 14",
+    ]
+
+
+def test_term_that_ends_early_cancels_a_series_unless_its_dates_are_restored(campus):
+    campus.book_course()
+    campus.set_log_time("2026-12-08 10:00")
+    campus.run(SetTermDates("shorter", TERM, OPERATOR, last="2026-12-11"))
+    campus.run(SetTermDates("as before", TERM, OPERATOR, last="2026-12-18"))
+    assert campus.mail() == {}
+    campus.run(SetTermDates("shorter again", TERM, OPERATOR, last="2026-12-11"))
+    assert campus.mail()[FACULTY].subject == "Room booking cancelled: Calculus"
+
+
 def test_later_events_do_not_change_the_messages_of_a_range(campus):
     campus.ask()
     campus.book_course()
