@@ -14,6 +14,7 @@ from ops.text.timeline import step_sentences
 from ops.text.translations import Translations, get_translations
 from ops.web.mail.relay import Draft
 from ops.web.rooms.views.links import request_url
+from ops.web.rooms.views.own_bookings import reason_for_owner
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED
 from projections.rooms.history.booking import Step
@@ -24,6 +25,13 @@ from projections.rooms.queries.notices import FACULTY_PREFIX, OWNER_PREFIX, Noti
 
 BOOKINGS_MAX: Final = 20
 """The number of bookings that a message describes."""
+
+_OWNER_TEXTS: Final = {
+    notices.APPROVED: "my_requests.steps.Confirmed",
+    notices.REJECTED: "my_requests.rejections.declined",
+    notices.EXPIRED: "mail.what.expired",
+    notices.CANCELLED: "my_requests.steps.Released",
+}
 
 
 def draft_messages(history: RequestHistory, config: MailConfig, first_seq: int, last_seq: int) -> dict[str, Draft]:
@@ -47,7 +55,8 @@ def draft_messages(history: RequestHistory, config: MailConfig, first_seq: int, 
         recipient_notices.sort(key=lambda notice: notice.kind != notices.REQUESTED)
         paragraphs = []
         for notice in recipient_notices[:BOOKINGS_MAX]:
-            lines = _describe_notice(history, notice, now, translate)
+            lines = _describe_notice(notice, now, translate)
+            lines += _describe_cause(history, notice, translate, is_owner=recipient.startswith(OWNER_PREFIX))
             paragraphs.append("\n".join([*lines, config.url + request_url(notice.change.after.number)]))
         if (omitted := len(recipient_notices) - BOOKINGS_MAX) > 0:
             paragraphs.append(f"{translate('mail.more', count=omitted)}\n{config.url}{list_path}")
@@ -68,8 +77,8 @@ def _subject_of(recipient_notices: list[Notice], translate: Translations) -> str
     return translate(f"mail.subject.{kind}", count=len(recipient_notices), name=name)
 
 
-def _describe_notice(history: RequestHistory, notice: Notice, now: Moment, translate: Translations) -> list[str]:
-    """Return the lines that name a booking and its upcoming meetings, what happened to them, who did it and why."""
+def _describe_notice(notice: Notice, now: Moment, translate: Translations) -> list[str]:
+    """Return the lines that name a booking and its upcoming meetings, and what happened to them."""
     before, after = notice.change
     has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
     state = without_ended_meetings((before if has_ended else after).to_state(), now)
@@ -90,17 +99,25 @@ def _describe_notice(history: RequestHistory, notice: Notice, now: Moment, trans
         lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
     if notice.kind == notices.APPROVED and after.revision_seqs:
         lines += step_sentences(Step(after.at(after.confirmed_seq), after), translate, now)
+    return lines
 
-    cause = notice.causes[0 if notice.kind == notices.APPROVED else -1]
-    who = person_in_words(history, cause.seq, translate) or role_in_words(history, cause.actor, translate)
-    rejection = after.rejection
+
+def _describe_cause(history: RequestHistory, notice: Notice, translate: Translations, *, is_owner: bool) -> list[str]:
+    """Return the lines that say who did it and why. An owner learns no more of other people than on their pages."""
+    cause, rejection = notice.causes[0 if notice.kind == notices.APPROVED else -1], notice.change.after.rejection
+    lines = []
     if cause.kind == "TermClosed":
         lines.append(translate("mail.what.term_closed"))
     elif rejection is not None and rejection.cause in (ROOM_CLOSED, BEGUN):
         lines.append(translate("mail.what.room_closed" if rejection.cause == ROOM_CLOSED else "mail.what.begun"))
-    else:
+    elif not is_owner:
+        who = person_in_words(history, cause.seq, translate) or role_in_words(history, cause.actor, translate)
         lines.append(translate(f"mail.what.{notice.kind}", who=who))
-    for reason in dict.fromkeys(step.reason for step in notice.causes):
-        if reason:
-            lines.append(translate("mail.reason", reason=translated_reason(reason, translate)))
-    return lines
+    elif notice.kind != notices.CHANGED:
+        lines.append(translate(_OWNER_TEXTS[notice.kind]))
+
+    if is_owner:
+        reasons = [reason_for_owner(history, step, translate) for step in notice.causes]
+    else:
+        reasons = [translated_reason(step.reason or "", translate) for step in notice.causes]
+    return lines + [translate("mail.reason", reason=reason) for reason in dict.fromkeys(reasons) if reason]

@@ -46,7 +46,7 @@ def state_key(booking: Booking) -> str:
 def timeline_entries(history: RequestHistory, booking: Booking, translate: Translations) -> Sequence[TimelineEntry]:
     """Return what happened to a booking, oldest first."""
     return [
-        TimelineEntry(step.ts_us, _step_in_words(step, translate), _reason_for_owner(history, step, translate))
+        TimelineEntry(step.ts_us, _step_in_words(step, translate), reason_for_owner(history, step, translate))
         for step in booking.timeline()
     ]
 
@@ -79,7 +79,7 @@ def _correction_in_words(step: Step, translate: Translations) -> str:
     return translate(f"my_requests.steps.{key}", changes="; ".join(phrases))
 
 
-def _reason_for_owner(history: RequestHistory, step: Step, translate: Translations) -> str:
+def reason_for_owner(history: RequestHistory, step: Step, translate: Translations) -> str:
     """Return a step's reason if it was written about this booking. That of a closure or swap may concern others."""
     if step.role == REQUESTER_ROLE or not step.reason:
         return ""

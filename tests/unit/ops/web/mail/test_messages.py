@@ -107,12 +107,24 @@ def test_request_approval_and_closure_reach_the_right_people(campus):
     campus.answer()
     [approval] = campus.mail().values()
     assert approval[:2] == ("ana@example.edu", "Room request approved: Thesis defense")
-    assert lines_of(approval) == [*booking, "Where: Ceiba", "Approved by Luis."]
+    assert lines_of(approval) == [*booking, "Where: Ceiba", "The request was approved."]
 
     campus.move("Thesis defense", closes=("Ceiba",))
     mail = campus.mail()
     assert list(mail) == [FACULTY, ANA]
-    assert lines_of(mail[ANA]) == [*booking, "Nogal instead of Ceiba", "Changed by Olga Núñez.", "Reason: painting"]
+    assert lines_of(mail[ANA]) == [*booking, "Nogal instead of Ceiba"]
+    assert lines_of(mail[FACULTY]) == [*lines_of(mail[ANA]), "Changed by Olga Núñez.", "Reason: painting"]
+
+
+def test_requester_learns_neither_the_author_nor_the_reason_of_a_swap(campus):
+    campus.ask()
+    campus.answer()
+    campus.ask("Seminar", "Eva", "Nogal")
+    campus.run(Answer("Seminar", 1, True, LUIS))
+    campus.mail()
+    swap = Change(1, "Thesis defense", "Ceiba", "Nogal"), Change(1, "Seminar", "Nogal", "Ceiba")
+    campus.correct(reason="Eva cannot climb stairs", changes=swap)
+    assert lines_of(campus.mail()[ANA])[2:] == ["Nogal instead of Ceiba"]
 
 
 def expire(campus):
@@ -124,8 +136,8 @@ def expire(campus):
 @pytest.mark.parametrize(
     ("end", "subject", "last_lines"),
     [
-        (lambda campus: campus.answer(False, reason="exams"), "rejected", "Rejected by Luis.\nReason: exams"),
-        (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nReason: painting"),
+        (lambda campus: campus.answer(False, reason="exams"), "rejected", "was rejected.\nReason: exams"),
+        (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nhttps:"),
         (lambda campus: campus.run(CloseTerm(TERM, OPERATOR)), "rejected", "The term was closed"),
         (expire, "expired", "Nobody answered"),
     ],
@@ -148,7 +160,12 @@ def test_approval_with_another_room_is_one_notice(campus):
     campus.answer()
     campus.move("Thesis defense", by=LUIS, reason="larger")
     [draft] = campus.mail().values()  # the faculty need not hear of a request that is already answered
-    assert lines_of(draft)[2:] == ["Where: Nogal", "Nogal instead of Ceiba", "Approved by Luis.", "Reason: larger"]
+    assert lines_of(draft)[2:] == [
+        "Where: Nogal",
+        "Nogal instead of Ceiba",
+        "The request was approved.",
+        "Reason: larger",
+    ]
 
 
 def test_nobody_hears_of_their_own_actions(campus):
