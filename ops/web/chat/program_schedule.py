@@ -14,6 +14,7 @@ from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.views.booking_limits import terms_being_prepared
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
@@ -119,8 +120,9 @@ class ProgramScheduleCache:
         self._terms_by_day = [
             self._map_builder.terms_for_date(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)
         ]
+        hidden_terms = terms_being_prepared(history)
         for term in dict.fromkeys(chain.from_iterable(self._terms_by_day)):
-            if term in history.terms and history.terms[term].closed_seq is None:
+            if term in history.terms and history.terms[term].closed_seq is None and term not in hidden_terms:
                 for meeting in weekly_timetable(history, term, today=today):
                     if not meeting.waits:
                         by_program[meeting.program].append((term, meeting))

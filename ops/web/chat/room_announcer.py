@@ -34,6 +34,7 @@ from ops.web.rooms.views.localization import request_event_key
 from ops.web.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
 from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of_booking
 
@@ -177,6 +178,8 @@ class RoomAnnouncer:
         if event.type == "Corrected":
             return self._correction_announcements(event, translate)
         [step] = self._follower.history.steps_at(event.seq)
+        if not _is_announced(step.after):
+            return {}
         booking, schedule, term = step.after, schedule_of_booking(step.after), step.after.term.name
         rooms = self._format_room_names(term, [placement.room for placement in schedule.placements])
         key, day = request_event_key(booking, translate)
@@ -193,6 +196,8 @@ class RoomAnnouncer:
         rescheduled = defaultdict[str, list[str]](list)
         for revision in revisions_at(self._follower.history, event.seq):
             booking = self._follower.history.booking_by_number(revision.request, event.seq)
+            if not _is_announced(booking):
+                continue
             section = revision.after.name or revision.after.group
             for room, destination, dated_times in revision.moves:
                 groups[booking.program][room, destination, dates_in_words(dated_times, translate)].append(section)
@@ -256,6 +261,14 @@ class RoomAnnouncer:
         return format_rooms_with_building(
             [room for room in self._follower.history.terms[term].catalog.rooms if room.id in ids]
         )
+
+
+def _is_announced(booking: Booking) -> bool:
+    """Return whether a booking is for the chat, which anyone can read. A requester's belongs to no program's group."""
+    history = booking.history
+    assert isinstance(history, RequestHistory)
+    rules = history.rules(booking.term.name, booking.seq)
+    return not booking.owner and not (rules and rules.is_being_prepared)
 
 
 def _section_name_with_title(booking: Booking) -> str:

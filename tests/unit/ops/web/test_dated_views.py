@@ -25,9 +25,10 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms import app as rooms_app
 from ops.web.server import build_asgi_app
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import CloseTerm, OpenTerm, Release
+from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from tests.unit.rooms import ruled_campus
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
 
@@ -101,13 +102,18 @@ class Site:
         answer = self.api(f"/rooms?{query}")
         return answer["term"], [room["room"] for room in answer["rooms"]]
 
-    def announcement(self):
+    def announcements(self):
+        """Return the announcement of the last event in English, by group."""
         self.read_log()
         location = ChatLocation(self.config, self.directory, self.directory)
         announcer = RoomAnnouncer(self.follower, RoomMapBuilder(self.follower, self.config), location)
         [event] = self.follower.log.events(types=ANNOUNCED_TYPES, limit=1)
-        [spanish] = announcer._build_and_cache_announcements(event).values()
-        return announcer.translate_announcement(spanish, "en")
+        spanish = announcer._build_and_cache_announcements(event)
+        return {group: announcer.translate_announcement(text, "en") for group, text in spanish.items()}
+
+    def announcement(self):
+        [text] = self.announcements().values()
+        return text
 
 
 @pytest.fixture(autouse=True)
@@ -288,3 +294,30 @@ def test_room_query_falls_back_to_the_configured_term_if_the_current_term_lacks_
     set_clock("2027-05-03 10:30")
     assert [site.api(f"/day?room={room}")["term"] for room in ("A1", "B1")] == [TERM, "summer"]
     assert [site.free(f"free_for=30&building={building}")[0] for building in "AB"] == [TERM, "summer"]
+
+
+def test_chat_announces_no_booking_of_a_requester(tmp_path):
+    campus = ruled_campus.RuledCampus()
+    site = Site(campus, tmp_path)
+    campus.book("course", ruled_campus.on(ruled_campus.NEXT_WEEK), room="A2")
+    campus.ask("talk")
+    campus.answer("talk")
+    assert site.announcements() == {}
+    campus.correct(changes=(Change(1, "talk", "A1", "A2"), Change(1, "course", "A2", "A1")))
+    assert list(site.announcements()) == ["Algebra"]
+
+
+def test_chat_shows_nothing_of_a_term_that_is_being_prepared(tmp_path, set_clock):
+    set_clock(ruled_campus.NOW)
+    campus, english = ruled_campus.RuledCampus(open_to="operators"), get_translations("en")
+    site = Site(campus, tmp_path)
+
+    def schedule():
+        site.read_log()
+        cache = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), ())
+        return cache.get_schedule("Algebra", english).now
+
+    campus.book("course", ruled_campus.weekly("TH 10:00-12:00"), by=ruled_campus.REGISTRAR)
+    assert (site.announcements(), schedule()) == ({}, [])
+    campus.set_rules(open_to="faculties")
+    assert schedule()
