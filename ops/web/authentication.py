@@ -252,10 +252,15 @@ class UserSessions:
 
     def _user_for_link(self, link: Grant) -> SignedInUser:
         owner, fingerprint = next(iter(link.keys.items()))
-        speaks_as = link.principals
-        if owner.kind == "operator":  # an operator books for every faculty, including those that are added later
-            speaks_as += tuple(identity for identity in self.local_principals() if identity.kind != "operator")
+        speaks_as = self._with_implied_roles(link.principals)
         return SignedInUser(owner, fingerprint, speaks_as, grant=link, code_hash=link.hash)
+
+    def _with_implied_roles(self, roles: Sequence[Principal]) -> tuple[Principal, ...]:
+        """Let an operator book for every faculty, including those that are added later."""
+        if not any(role.kind == "operator" for role in roles):
+            return tuple(roles)
+        implied = [identity for identity in self.local_principals() if identity.kind != "operator"]
+        return tuple(dict.fromkeys([*roles, *implied]))
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
@@ -268,7 +273,7 @@ class UserSessions:
         if not roles and REQUESTER in (*listed, *self._principals_by_proxy_user.get(_UNLISTED_USERS, ())):
             roles = [REQUESTER]
         chat_roles = [identity for identity in listed if identity.kind in PERSONS]
-        return SignedInUser(None, "", (*roles, *chat_roles), name)
+        return SignedInUser(None, "", (*self._with_implied_roles(roles), *chat_roles), name)
 
     def is_session_valid(self, person: SignedInUser) -> bool:
         """Return whether a person's session is still valid, that is, its grant and keys have not been revoked."""

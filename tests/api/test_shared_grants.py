@@ -236,7 +236,7 @@ def test_proxy_user_loses_a_role_whose_key_was_revoked_on_another_machine(api, t
             map(str, UserSessions(config, tmp_path, open_grant_log(config)).user_for_proxy_name("ana").speaks_as)
         )
 
-    assert roles() == [owner]
+    assert roles()[0] == owner
     api.run("keys", "revoke", owner)
     assert roles() == []
 

@@ -27,7 +27,7 @@ public_timetable = true
 
 [web.people]
 "*" = ["requester"]
-"registrar@example.edu" = ["operator:local", "program:1/*"]
+"registrar@example.edu" = ["operator:local"]
 "luis@example.edu" = ["faculty:1", "program:1/*"]
 "marta@example.edu" = ["faculty:2", "program:2/*"]
 "retired@example.edu" = ["faculty:99"]

@@ -336,6 +336,12 @@ def test_previews_and_forms_apply_the_rules_of_the_users_role(site, room, user, 
         assert ProxyClient(site, OPERATOR, meeting).count("[role=alert]") == 0
 
 
+def test_a_user_who_is_listed_only_as_operator_books_for_any_faculty(site, room):
+    operator = ProxyClient(site, OPERATOR)
+    ask(operator, room, "Board meeting", facultad="2")
+    assert "reservada=1" in operator.url
+
+
 def test_only_an_operator_sets_rules(coordinator):
     assert coordinator.post(f"/periodos/reglas?periodo={TERM}", {"open_to": "everyone"}).status == 403
 
