@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Final
+from uuid import NAMESPACE_OID, uuid5
 
 import msgpack
 
@@ -118,7 +119,20 @@ def _replace_room_list(
     refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=False, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    return Accepted([*release_events, *new_events], reply)
+    return Accepted([*release_events, *_renamed_rules_events(state, command, term, new_list), *new_events], reply)
+
+
+def _renamed_rules_events(state: WriteModel, command: OpenTerm, term: Term, new_list: Catalog) -> list[Event]:
+    """Return the event that updates the term's rules, if they name a room that the new list renames."""
+    if term.rules is None:
+        return []
+    transaction_id, _, _, actor, renames = all_fields(command)[:5]
+    rules = term.rules.with_renamed_rooms(find_renamed_rooms(term.catalog, new_list, renames), new_list)
+    # This event ends a transaction too, so it needs an unused id of its own.
+    request_id = request_id_of(str(uuid5(NAMESPACE_OID, transaction_id)))
+    if rules == term.rules or state.find_admin_outcome(actor, request_id) is not None:
+        return []
+    return [event_of(events.TermRulesSet(term.number, *rules), actor, request_id)]
 
 
 def _rename_collision_reason(

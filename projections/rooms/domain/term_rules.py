@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from datetime import date
 from typing import Any, Final, NamedTuple
 
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours, format_hours_compactly, hour_texts, parse_meeting_times
 from projections.rooms.domain.moment import Moment
@@ -128,6 +128,19 @@ class TermRules(NamedTuple):
 
     def needs_approval(self, room: Room, meeting_count: int) -> bool:
         return meeting_count > 1 or not matches_any_name(room, self.without_approval)
+
+    def with_renamed_rooms(self, new_ids: Mapping[str, str], catalog: Catalog) -> TermRules:
+        """Replace the old ids of renamed rooms, except those that also name a building or label in `catalog`."""
+        replacements = {
+            normalize_name(old_id): new_id
+            for old_id, new_id in new_ids.items()
+            if not any(matches_any_name(room, [old_id]) for room in catalog.current_rooms)
+        }
+        request_rooms, without_approval = (
+            tuple(replacements.get(normalize_name(name), name) for name in names)
+            for names in (self.request_rooms, self.without_approval)
+        )
+        return self._replace(request_rooms=request_rooms, without_approval=without_approval)
 
 
 def matches_any_name(room: Room, names: Iterable[str]) -> bool:

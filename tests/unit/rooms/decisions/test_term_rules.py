@@ -6,6 +6,7 @@ import pytest
 
 from projections.rooms.commands import (
     Amendment,
+    OpenTerm,
     PlacementChange,
     Reinstate,
     Release,
@@ -156,3 +157,17 @@ def test_only_a_term_with_rules_records_the_role(campus):
     bodies = [event["body"] for batch in campus.batches for event in exporter.export_batch(batch)]
     assert [body["role"] for body in bodies if body.get("transaction_id") == "ruled"] == ["faculty"] * 2
     assert next(body for body in bodies if "open_to" in body)["hours"][0] == "MO 07:00-21:00"
+
+
+@pytest.mark.parametrize("is_term_used", [False, True])
+def test_rules_follow_a_renamed_room(is_term_used):
+    campus = RuledCampus(request_rooms=("a1", "Library"), without_approval=("A1",))
+    if is_term_used:
+        campus.ask("earlier", room="S1")
+    rooms = tuple(room._replace(id="Turing") if room.id == "A1" else room for room in ROOMS)
+    rename = OpenTerm("rename", TERM, rooms, OPERATOR, (("A1", "Turing"),))
+    assert campus.do(rename) == campus.do(rename) == TermChangeResult("rename", TERM)
+    assert campus.history.rules(TERM).request_rooms == ("Turing", "Library")
+    campus.ask("talk", room="Turing")
+    assert campus.booking("talk").was_granted_at_once
+    campus.assert_consistent()
