@@ -53,13 +53,15 @@ class NavigationEntry(NamedTuple):
     """A navigation link: its path and the translation key of its label.
 
     `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_for` selects the users who
-    can use the page; the menu of others leaves it out.
+    can use the page; the menu of others leaves it out. `other_paths` are pages outside `path` that belong to the entry.
     """
 
     path: str
     text: str
     link: str = ""
     is_for: Callable[[SignedInUser], bool] = lambda _person: True
+    other_paths: tuple[str, ...] = ()
+    is_button: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,8 +180,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
     texts = translations_for(request)
     path, person = request.url.path, current_user(request)
     entries = _navigation_entries(request)
-    enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
-    current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
+    current_entry = _current_entry(entries, path)
     common_values = {
         "translate": texts.translate_html,
         "words": texts.table,
@@ -206,7 +207,15 @@ def _navigation_entries(request: Request) -> list[NavigationEntry]:
     parts, person = get_site_context(request).parts, current_user(request)
     if is_requester(request):
         return [entry for part in parts for entry in part.requester_navigation]
-    return [entry for part in parts for entry in part.navigation if person and entry.is_for(person)]
+    entries = [entry for part in parts for entry in part.navigation if person and entry.is_for(person)]
+    return sorted(entries, key=lambda entry: entry.is_button)
+
+
+def _current_entry(entries: Sequence[NavigationEntry], path: str) -> NavigationEntry | None:
+    """Return the entry with the longest path that contains `path`."""
+    entries_by_path = {prefix: entry for entry in entries for prefix in (entry.path, *entry.other_paths)}
+    enclosing_paths = [prefix for prefix in entries_by_path if f"{path}/".startswith(f"{prefix}/")]
+    return entries_by_path[max(enclosing_paths, key=len)] if enclosing_paths else None
 
 
 def run_download_in_worker(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:

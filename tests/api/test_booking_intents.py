@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shlex
 from typing import NamedTuple
+from urllib.parse import urlencode
 
 import pytest
 
@@ -170,6 +171,9 @@ class Course:
         number, site = self.request()["seq"], Site(self._api.cluster)
         if isinstance(intent.page, str):
             page = site.browse(f"/reunion/{intent.page}&solicitud={number}", language="en")
+        elif "#cuando" in intent.page:  # only the link of an offer has this field
+            query = urlencode({field.removeprefix("#"): text for field, text in intent.page.items()})
+            page = site.browse(f"/solicitudes/{number}/cambiar?{query}", language="en")
         else:
             page = site.browse(f"/solicitudes/{number}/cambiar", language="en")
             for field, text in intent.page.items():

@@ -26,9 +26,9 @@ def test_each_role_books_for_its_faculties_and_only_operators_create_links(opera
     assert "1" not in faculties_offered(coordinator)
     assert f"{term} Luis" in coordinator.page("/hoy")
     assert "Max-Age=2592000" in coordinator.cookie and "Max-Age=43200" in operator.cookie
-    assert operator.link("/sistema", "People, API tokens and calendar feeds") == LINKS
+    assert operator.link("/sistema", "People") == LINKS
     for browser in (coordinator, reader):
-        assert browser.link("/sistema", "People, API tokens and calendar feeds") is None
+        assert browser.link("/sistema", "People") is None
         assert browser.get(LINKS).status == 403
         assert browser.post(LINKS, nombre="Mallory", rol="operador").status == 403
 

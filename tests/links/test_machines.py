@@ -75,7 +75,7 @@ class Grants:
         with machines.on("a"):
             console.sign_in(machines.run("a", "aulario web link").strip())
             console.goto("/sistema")
-            console.click("Personas, tokens de la API y suscripciones de calendario")
+            console.click("Personas")
             console.fill("Persona", "Reader")
             console.select("Facultad que coordina", "1")
             console.press_enter("Persona")

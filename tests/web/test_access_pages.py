@@ -32,7 +32,7 @@ def site(tmp_path_factory):
 
 def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascript(visit, browse):
     page = visit("/sistema")
-    page.get_by_role("link", name="Personas, tokens de la API y suscripciones de calendario").click()
+    page.get_by_role("link", name="Personas").click()
     page.get_by_label("Persona", exact=True).fill("Luisa Ortega")
     page.get_by_label("Persona", exact=True).press("Enter")
     expect(page.locator("#facultad-error")).to_have_text("Elija la facultad que coordina.")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from uuid import uuid4
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -16,7 +17,7 @@ RESULT = re.compile(r"/solicitudes/\d+$")
 def fill(page: Page, program: str, classrooms: str = "3", labs: str = "1") -> None:
     """Fill in the request form."""
     page.get_by_label("Programa").fill(program)
-    page.get_by_label("Salones").fill(classrooms)
+    page.get_by_label("Aulas", exact=True).fill(classrooms)
     page.get_by_label("Laboratorios").fill(labs)
 
 
@@ -27,7 +28,7 @@ def confirmed_count(site: Site, program: str) -> int:
 
 def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
     page = visit("/pedir")
-    expect(page.locator("#free")).to_contain_text(re.compile(r"Quedan libres \d+ salones y \d+ laboratorios"))
+    expect(page.locator("#free")).to_contain_text(re.compile(r"Quedan libres \d+ aulas y \d+ laboratorios"))
     expect(page.locator("#facultad")).to_be_focused()  # autofocus may take effect after the load event
     for typed in ("", "Teatro", "4", "1"):
         page.keyboard.type(typed)
@@ -113,15 +114,15 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     [
         ("Programa", "\u200b", "200 caracteres"),
         ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
-        ("Salones", "=1+1", "número de 0 a 1000"),
-        ("Salones", "-1", "número de 0 a 1000"),
+        ("Aulas", "=1+1", "número de 0 a 1000"),
+        ("Aulas", "-1", "número de 0 a 1000"),
         ("Laboratorios", "muchos", "número de 0 a 1000"),
         ("Laboratorios", "9" * 400, "número de 0 a 1000"),
     ],
 )
 def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, label, typed, error):
     page = browse("/pedir")
-    values = {"Programa": "Química", "Salones": "3", "Laboratorios": "1", label: typed}
+    values = {"Programa": "Química", "Aulas": "3", "Laboratorios": "1", label: typed}
     for field_label, value in values.items():
         page.fill(field_label, value)
     page.submit()
@@ -147,11 +148,11 @@ def test_request_can_specify_seats_and_preferences(browse):
     assert "B07" in page.text(".given")
 
 
-def test_held_rooms_can_be_accepted_or_rejected(site, browse, visit):
-    site.run("request", "Danza", 1, 0, "--faculty", 1)
+def test_held_rooms_can_be_accepted_or_rejected(site, browse, visit, summer_term):
+    site.run("request", "Danza", 1, 0, "--faculty", 1, "--term", summer_term)
     results = {"Aceptar": "Danza recibió 4 aulas", "Rechazar": "La facultad rechazó 4 aulas para Danza"}
     for answer, result in results.items():
-        page = browse("/pedir?programa=Danza&salones=3&laboratorios=1")
+        page = browse(f"/pedir?periodo={summer_term}&programa=Danza&salones=3&laboratorios=1")
         page.click("Apartar y revisar")
         assert page.text("h1") == "Hay 4 aulas apartadas para Danza"
         other = visit.show(page)
@@ -164,19 +165,20 @@ def test_held_rooms_can_be_accepted_or_rejected(site, browse, visit):
 @pytest.fixture
 def summer_term(site):
     """Open a second term for one test only, because it adds a field to the form and so changes the tab order."""
-    site.run("term", "dates", "verano", "2027-01-04", "2027-02-26")
-    yield
-    site.run("term", "close", "verano", "--yes")
+    name = f"verano-{uuid4().hex[:6]}"
+    site.run("term", "dates", name, "2027-01-04", "2027-02-26")
+    yield name
+    site.run("term", "close", name, "--yes")
 
 
 def test_form_books_several_dates(site, browse, summer_term):
-    page = browse("/pedir?periodo=verano")
+    page = browse(f"/pedir?periodo={summer_term}")
     page.fill("Programa", "Soldadura")
-    page.fill("Salones", "1")
+    page.fill("Aulas", "1")
     page.fill("Horario", "12 ene 10-12, 20 ene 14-16")
     page.submit()  # without scripts, this only shows how the dates are understood
     assert re.search("12 de enero.*20 de enero", page.text(".understood"))
     page.submit()
     assert RESULT.search(page.url)
-    calendar = site.run("room", "week", "--term", "verano", "-o", "ics")
+    calendar = site.run("room", "week", "--term", summer_term, "-o", "ics")
     assert re.findall(r"DTSTART\S*:(2027\d{4})", calendar) == ["20270112", "20270120"]

@@ -122,7 +122,8 @@ def test_open_form_for_a_new_time_is_refused_after_a_colleagues_change(site, boo
 def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
     page, room = book("Algebra"), f"{term}-1"
     first_meetings = meetings(page)
-    page.click("Cancel meeting")
+    page.click("Cancel…")
+    page.submit()
     apply(page)
     page.click("October 27")
     moved_url = page.url
@@ -146,7 +147,8 @@ def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
 
 def test_only_meeting_of_an_event_is_restored_in_another_room_if_its_own_is_taken(book, term):
     page = book("Talk", "Oct 20 10-12")
-    page.click("Cancel meeting")
+    page.click("Cancel…")
+    page.submit()
     apply(page)
     book("Rival", "Oct 20 10-12")
     page.click("Restore the meeting")
@@ -215,8 +217,7 @@ def test_edit_form_explains_its_refusals_and_changes_in_spanish(site, book, brow
         ("Oct 22 8-9, Oct 27 9-10", "vie 8-9", "nuevas fechas"),
     ):
         page = browse(book(when[:3], when).link("Edit the booking")["href"])
-        page.fill("#cuando", new_times)
-        assert page.submit().status == 400
+        assert page.goto(f"{page.url}?cuando={new_times}").status == 400
         assert cause in page.text("[role=alert]")
     page.fill("#cuando", "")
     page.fill("#titulo", "Óptica")
@@ -242,7 +243,10 @@ def test_row_that_is_requested_again_with_fewer_seats_stays_in_its_list(browse, 
     import_list(content, code=1)
     page = browse(f"/solicitudes?periodo={term}", language="en")
     page.click(page.find("#requests tbody tr", "Biology").find("a"))
-    page.click("Request again")
+    assert not page.links("Request again")
+    # Earlier releases linked to this form.
+    number = page.url.rpartition("/")[2]
+    page.goto(f"/pedir?facultad=1&programa=Biology&salones=1&periodo={term}&cuando=TU+10-12&repite={number}")
     page.fill("#puestos", "30")
     page.submit()
     if page.count("#puestos"):  # the form first shows how it understood the times
@@ -308,7 +312,7 @@ def test_every_change_to_a_cross_listed_class_names_its_sections(browse, term, i
     page = browse(f"/solicitudes?periodo={term}", "faculty:1", language="en")
     page.click("ENG101")
     url = page.url
-    for action in ("Cancel the booking", "Cancel meeting", "Edit the booking", "Change the time", "Move to another"):
+    for action in ("Cancel…", "Edit the booking", "Change the time", "Move to another"):
         page.goto(url)
         page.click(action)
         assert "SCI101" in " ".join(page.texts("h1, #cross-listed")), action
@@ -346,8 +350,9 @@ def test_room_of_two_terms_is_closed_after_the_move_that_the_refusal_names(site,
 @pytest.mark.parametrize(
     ("principals", "menu"),
     [
-        (("faculty:1", "program:1/*"), ["Today", "Rooms", "Requests", "Book", "Import", "Log"]),
-        (("auditor:local",), ["Today", "Rooms", "Requests", "Terms", "Log", "System"]),
+        (("faculty:1", "program:1/*"), ["Today", "Calendar", "Bookings", "Terms", "Log", "Book"]),
+        (("operator:local",), ["Today", "Calendar", "Bookings", "Terms", "People", "Log", "System"]),
+        (("auditor:local",), ["Today", "Calendar", "Bookings", "Terms", "Log", "System"]),
     ],
 )
 def test_menu_has_only_pages_that_the_role_can_use(browse, principals, menu):
@@ -357,7 +362,9 @@ def test_menu_has_only_pages_that_the_role_can_use(browse, principals, menu):
 def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_look):
     course = book("Algebra", "Tue Thu 10-12", "--seats", 90, "--detail", "instructor=Noether")
     denied = book("Biology", "Tue 10-12", "--seats", 90, code=1)
-    course.click("Cancel meeting")
+    course.click("Cancel…")
+    check_look(browse(course.url, language="es"), "cancel")
+    course.submit()
     apply(course)
     for name, url in (
         ("booking-restore", course.url),
@@ -371,6 +378,5 @@ def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_lo
 def test_weekly_hours_for_a_single_date_are_refused_with_advice(book):
     page = book("Draft", "Oct 20 10-12")
     page.click("Edit the booking")
-    page.fill("#cuando", "Tue 10-12")
-    page.submit()
+    page.goto(f"{page.url}?cuando=Tue 10-12")
     assert "cannot repeat; request a weekly series" in page.text("main")

@@ -13,7 +13,9 @@ def test_pages_and_servers_follow_the_clock(tmp_path):
         site.run("request", "Coro", 1, 0, "--faculty", 1, "--when", "Ma 8-10")
         page = site.browse("/solicitudes")
         page.click("Coro")
-        page.click("Cancelar la reserva")
+        page.click("Cancelar…")
+        page.check("Cancelar la reserva")
+        page.submit()
         assert "4 al 25 de agosto" in page.text("#effects")
 
         cluster.set_time("2026-08-24 09:00")

@@ -67,7 +67,7 @@ def test_event_is_found_by_filter_and_shows_its_changes(browse):
     page = browse("/registro")
     page.select("Tipo de evento", "Reservas canceladas")
     page.click("Filtrar")
-    assert "Programa 2 ya no usa 7 salones y 2 laboratorios" in page.text("#events tbody tr")
+    assert "Programa 2 ya no usa 7 aulas y 2 laboratorios" in page.text("#events tbody tr")
     page.click(page.find("#events tbody a"))
     assert "9 aulas quedaron libres" in page.text("#moment aside")
     assert page.count(".room.free.changed") == 9
@@ -77,7 +77,7 @@ def test_log_page_showing_the_newest_event_updates_live(site: Site, visit: Visit
     page = visit("/registro")
     expect(page.locator("#live")).to_have_text("En vivo")
     site.run("request", "--faculty", 2, "Un programa más", 3, 0)
-    expect(page.locator("#events")).to_contain_text("aceptó 3 salones para Un programa más")
+    expect(page.locator("#events")).to_contain_text("Un programa más recibió 3 aulas")
     expect(page.locator("#moment aside")).to_contain_text("3 aulas quedaron ocupadas")
 
 

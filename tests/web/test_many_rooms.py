@@ -72,7 +72,7 @@ def site(university: University, tmp_path: Path) -> Iterator[Site]:
 def test_room_map_works_with_the_maximum_number_of_rooms(university: University, visit: Visitor) -> None:
     page = visit("/aulas")
     expect(page.locator("#plan .room.taken")).to_have_count(MOST)
-    expect(page.locator("#summary")).to_have_text(re.compile(r"Quedan libres 1\s048 salones"))
+    expect(page.locator("#summary")).to_have_text(re.compile(r"Quedan libres 1\s048 aulas"))
     expect(page.locator("[data-state=taken]")).to_have_text(re.compile(r"1\W?000 ocupadas"))
     university.allocate("Química", 500)
     expect(page.locator("#plan .room.taken")).to_have_count(MOST + 500)

@@ -76,7 +76,7 @@ def test_requests_are_found_by_program_and_result(site, browse):
     page.fill("[name=programa]", "musica")
     page.select("Resultado", "denegada")
     page.click("Filtrar")
-    assert "900 salones y 2 laboratorios" in page.text("#requests tbody tr")
+    assert "900 aulas y 2 laboratorios" in page.text("#requests tbody tr")
 
 
 def test_a_denial_says_how_many_rooms_were_missing(site, browse):
@@ -86,10 +86,10 @@ def test_a_denial_says_how_many_rooms_were_missing(site, browse):
     page.click("Derecho")
     assert page.text("h1") == "No había aulas suficientes para Derecho"
     reason = page.texts(".why")[0]
-    assert re.search(r"La solicitud era de 500 salones y 2 laboratorios\. .*: faltaban \d+ aulas", reason)
+    assert re.search(r"La solicitud era de 500 aulas y 2 laboratorios\. .*: faltaban \d+ aulas", reason)
     assert "Solicitar menos aulas" in page.text("#remedies")
     assert "toda la semana" in page.text("#blocked")
     assert re.fullmatch(r"/solicitudes/\d+", page.find_all("#blocked a")[0]["href"])
     assert re.search("SOL.*RES", page.text(".arrows"))
     page.click("Solicitar de nuevo")
-    assert (page.value("Programa"), page.value("Salones")) == ("Derecho", "500")
+    assert (page.value("Programa"), page.value("Aulas")) == ("Derecho", "500")

@@ -34,7 +34,7 @@ def test_command_line_request_updates_an_open_room_map(site: Site, visit: Visito
     ask(site, "Biología", "t3")
     expect(page.locator("#plan .room.taken")).to_have_count(18)
     expect(page.locator("#plan").get_by_title("Biología")).to_have_count(9)
-    expect(page.locator("#summary")).to_have_text("Quedan libres 366 salones y 56 laboratorios.")
+    expect(page.locator("#summary")).to_have_text("Quedan libres 366 aulas y 56 laboratorios.")
     expect(page.locator("[data-state=taken]")).to_have_text("18 ocupadas")
     expect(page.locator("main [type=search]")).to_be_focused()
 
@@ -55,7 +55,7 @@ def test_room_detail_shows_current_and_earlier_holders(browse, visit):
     assert room_map.url.endswith("?aula=B01-C01")
 
     page = browse(room_map.url)
-    assert "La solicitud era de 7 salones y 2 laboratorios." in page.text("#detail .why")
+    assert "La solicitud era de 7 aulas y 2 laboratorios." in page.text("#detail .why")
     current, earlier = page.texts("#detail ol li")
     assert re.search("Química.*reservada", current) and re.search("Física.*cancelada", earlier)
     page.click("Ver la solicitud")

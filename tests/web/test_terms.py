@@ -61,8 +61,9 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
     page.click(page.find_all(".meets a")[0])
     transaction = page.texts("dd.code")[0]
     page.click("Editar la reserva")
-    assert page.value("#cuando") == "14 de octubre, 10:00–12:00"
-    page.fill("#cuando", "21 de octubre, 10:00–12:00")
+    assert "14 de octubre, 10:00–12:00" in page.text("form.edit")
+    page.click("Cambiar la hora")
+    page.fill("#dia", "2031-10-21")
     page.submit()
     assert "21 de octubre, 10:00–12:00" in page.text("#effects")
     page.submit()
@@ -102,7 +103,7 @@ def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: 
     expect(room_map.locator("#plan a.taken")).to_have_attribute("title", re.compile("^102, .*Química"))
 
     site.run("term", "close", term, "--yes")
-    expect(request.get_by_role("link", name="Cancelar la reserva")).to_have_count(0)
+    expect(request.get_by_role("link", name="Cancelar…")).to_have_count(0)
 
 
 def test_term_rooms_can_be_imported_from_a_file(visit, browse):
@@ -131,7 +132,7 @@ def test_room_is_reserved_for_the_faculty_named_in_the_list(browse, check_look):
     assert "Línea 3: reservada para Ingeniería" in page.text("main")
     assert "Línea 4: para cualquier facultad, porque ninguna se llama Rectorado" in page.text("main")
     page.click("Usar estas aulas")
-    page.click("Mapa")
+    page.goto(f"{page.url}&vista=mapa")
     page.click(page.find("#plan a.lab"))
     assert "Reservada paraIngeniería" in page.text("#detail dl")
     check_look(page, "kept-room")
@@ -221,7 +222,7 @@ def test_rooms_are_released_with_a_reason(site, browse, visit):
     site.run("request", "Biología", 2, 0, "--faculty", 2)
     page = browse("/aulas?aula=B01-C02")
     page.click("Ver la solicitud")
-    page.click("Cancelar la reserva")
+    page.click("Cancelar…")
     form = visit.show(page)
     expect(form.locator("#chosen")).to_have_text("B01-C02")
     form.get_by_label("B01-C01").check()
@@ -236,7 +237,7 @@ def test_rooms_are_released_with_a_reason(site, browse, visit):
     page.submit()
     assert page.text("h1") == "Biología en B01-C02"
     assert re.fullmatch(r"Ya no tiene B01-C01\. .* · un grupo menos Deshacer", page.texts(".story li")[0])
-    page.click("Cancelar la reserva")
+    page.click("Cancelar…")
     page.fill("#motivo", "el grupo se canceló")
     page.submit()
     assert "Se canceló Biología" in page.text("h1")
@@ -260,7 +261,7 @@ def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     assert "cerrado" in page.find("tr", "2031-1").text()
 
     page.click("2031-1")
-    page.click("Mapa")
+    page.goto(f"{page.url}&vista=mapa")
     assert "El periodo está cerrado" in page.text("#summary")
     assert page.count("#plan a.taken") == 1
     page.goto("/pedir?periodo=2031-1&programa=Física")

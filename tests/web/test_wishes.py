@@ -152,7 +152,8 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(site
         user = browse("/periodos", f"program:{faculty_id}/*")
         assert user.get(address).status == status
         assert ("secciones.csv" in user.response.text) == (status == 200)
-    download = browse("/periodos").click("secciones.csv")
+    terms = browse("/periodos")
+    download = terms.click(terms.find(".imports tr", "secciones.csv").link("Descargar"))
     assert (download.filename, download.text.splitlines()) == ("secciones (con aulas).csv", lines)
 
     page.click("Cálculo I 02")

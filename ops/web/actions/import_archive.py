@@ -1,6 +1,7 @@
 """Store each term's latest import files in `web/lists/`, so that users can download them with their rooms.
 
-A stored file is one line of JSON that describes it, followed by the uploaded bytes.
+A stored file is one line of JSON that describes it, followed by the uploaded bytes. The file `KEY.import` beside it
+holds the id of its latest import, which is not known until sending has begun.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import json
 import re
 import threading
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from datetime import date
 from hashlib import sha256
 from pathlib import Path
@@ -40,6 +42,7 @@ class StoredFile(NamedTuple):
     name: str
     faculty_ids: Sequence[int]
     stored_us: int
+    import_id: str = ""
 
 
 class FileStore:
@@ -69,7 +72,13 @@ class FileStore:
             surplus += [stored_file for stored_file in other_files if stored_file not in surplus][FILES_MAX - 1 :]
             for stored_file in surplus:
                 (self._folder / stored_file.key).unlink(missing_ok=True)
+                self._import_id_path(stored_file.key).unlink(missing_ok=True)
         return key
+
+    def record_import(self, key: str, import_id: str) -> None:
+        """Record which import a stored file belongs to. If that fails, pages list the two separately."""
+        with suppress(OSError):
+            self._import_id_path(key).write_text(import_id)
 
     def list_files(self) -> list[StoredFile]:
         """Return the readable files, newest first."""
@@ -80,6 +89,9 @@ class FileStore:
         """Return a stored file, or None if it is missing or damaged."""
         return self._read_stored_file(key, with_data=True)
 
+    def _import_id_path(self, key: str) -> Path:
+        return self._folder / f"{key}.import"
+
     def _read_stored_file(self, key: str, *, with_data: bool) -> tuple[StoredFile, ImportFile] | None:
         if not _KEY.fullmatch(key):
             return None
@@ -89,6 +101,8 @@ class FileStore:
                 term, name, faculty_ids, (faculty_id, columns, sheets, first, *others) = json.loads(file.readline())
                 data = file.read() if with_data else b""
             options = ReadOptions(faculty_id, columns, sheets, first and date.fromisoformat(first), *others)
-            return StoredFile(key, term, name, faculty_ids, path.stat().st_mtime_ns // 1_000), ImportFile(data, options)
+            id_path, stored_us = self._import_id_path(key), path.stat().st_mtime_ns // 1_000
+            import_id = id_path.read_text() if id_path.exists() else ""
+            return StoredFile(key, term, name, faculty_ids, stored_us, import_id), ImportFile(data, options)
         except (OSError, ValueError, TypeError):
             return None

@@ -21,7 +21,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
-from ops.web.rooms.pages.administration import access, log, system_status, term_dates, term_rules, terms
+from ops.web.rooms.pages.administration import access, log, new_term, system_status, term_dates, term_rules, terms
 from ops.web.rooms.pages.approvals import answers, my_requests, requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
@@ -37,7 +37,7 @@ from ops.web.rooms.pages.bookings import (
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
-from ops.web.rooms.views.links import BOOKING_PATH, SEARCH_PATH
+from ops.web.rooms.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
 from ops.web.server import NavigationEntry, WebApp
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
@@ -91,6 +91,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *term_dates.build_routes(follower, map_builder, commands),
             *term_rules.build_routes(follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
+            *new_term.build_routes(follower.history, commands),
             *file_downloads.build_routes(config, follower, FileStore(directory)),
             *example_files.build_routes(config),
             *log.build_routes(follower, map_builder, verifier),
@@ -100,13 +101,13 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         ],
         navigation=[
             NavigationEntry(today.PATH, "today.title"),
-            NavigationEntry("/aulas", "rooms.title"),
-            NavigationEntry("/solicitudes", "request.title"),
-            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request_rooms),
-            NavigationEntry(imports.PATH, "layout.import", is_for=may_request_rooms),
-            NavigationEntry("/periodos", "terms.title", is_for=is_operator_or_auditor),
+            NavigationEntry("/aulas", "layout.calendar"),
+            NavigationEntry("/solicitudes", "request.title", other_paths=(MEETING_PATH,)),
+            NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
+            NavigationEntry(access.PATH, "access.title", is_for=lambda person: person.operator is not None),
             NavigationEntry("/registro", "log.title"),
             NavigationEntry("/sistema", "system.title", is_for=is_operator_or_auditor),
+            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request_rooms, is_button=True),
         ],
         requester_routes=[
             *requester_schedule.build_routes(config, follower.history, map_builder),
@@ -114,7 +115,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *my_requests.build_routes(follower, commands),
         ],
         requester_navigation=[
-            NavigationEntry("/aulas", "rooms.title"),
+            NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry(BOOKING_PATH, "my_requests.ask"),
             NavigationEntry("/solicitudes", "my_requests.title"),
         ],

@@ -106,7 +106,7 @@ def _closure_row(
     rooms = closure.rooms
     name = ", ".join(rooms[:NAMED]) + (f" {translate('today.more', count=len(rooms) - NAMED)}" if rooms[NAMED:] else "")
     if operator_principal(person) is None:
-        action, url = "show", f"/aulas?{urlencode({'periodo': term, 'aula': rooms[0]})}"
+        action, url = "show", f"/aulas/semana?{urlencode({'periodo': term, 'aula': rooms[0]})}"
     else:
         query: dict[str, object] = {"periodo": term, "accion": REOPEN, "aula": rooms}
         if not closure.when.covers_all_times and (days := closure.when.occurrences()):

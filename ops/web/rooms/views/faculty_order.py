@@ -1,4 +1,4 @@
-"""The order in which pages list faculties."""
+"""The faculties that pages list, and their order."""
 
 from __future__ import annotations
 
@@ -12,13 +12,15 @@ from projections.rooms.history.store import RequestHistory
 def ordered_faculties(names: Mapping[int, str], history: RequestHistory) -> dict[int, str]:
     """Sort faculty names, given by id: alphabetically, with the sample faculties that were never used last.
 
-    A cluster that has only sample faculties keeps their numbered order.
+    Those are left out once an added faculty has a request. A cluster that has only samples keeps their numbered order.
     """
-    samples = {faculty_id for faculty_id, name in names.items() if is_sample_faculty(faculty_id, name)}
+    added = history.directory.faculties.keys()
+    samples = {faculty_id for faculty_id, name in names.items() if is_sample_faculty(faculty_id, name)} - added
     if len(samples) == len(names):
         return dict(sorted(names.items()))
     unused_samples = samples - history.faculties.keys()
+    hidden = unused_samples if added & history.faculties.keys() else set()
     faculty_ids = sorted(
-        names, key=lambda faculty_id: (faculty_id in unused_samples, fold_for_search(names[faculty_id]))
+        names.keys() - hidden, key=lambda faculty_id: (faculty_id in unused_samples, fold_for_search(names[faculty_id]))
     )
     return {faculty_id: names[faculty_id] for faculty_id in faculty_ids}

@@ -40,7 +40,7 @@ KINDS: Final = {
     "access": ("GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked"),
     "cluster": (
         "EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised",
-        "MailPositionSaved",
+        "MailPositionSaved", "DirectoryActivated", "FormatLevelRaised",
     ),
 }  # fmt: skip
 """The event types that each filter of the log page selects."""

@@ -25,12 +25,16 @@ from projections.rooms.queries.timetable import TimetableExtent
 
 
 class ScheduleContext(NamedTuple):
-    """The date and term of a page. `term_parameter` is empty if the date alone selects the term."""
+    """The date and term of a page. `term_parameter` is empty if the date alone selects the term.
+
+    `has_map` is true for a term that is allocated by the whole week, which only the room map shows well.
+    """
 
     day: date
     builder: BlockBuilder
     extent: TimetableExtent
     term_parameter: str
+    has_map: bool
 
     @property
     def schedule(self) -> DatedSchedule:
@@ -96,7 +100,8 @@ def schedule_context(
     builder = BlockBuilder(schedule, audience, translate, now, is_open, limits)
     is_implied = term == map_builder.terms_for_date(day)[0] == map_builder.terms_for_date(now.date())[0]
     extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), limits)
-    return ScheduleContext(day, builder, extent, "" if is_implied else term)
+    has_map = not audience.is_public and map_builder.has_only_all_week_requests(term)
+    return ScheduleContext(day, builder, extent, "" if is_implied else term, has_map)
 
 
 def _fit_to_opening_hours(extent: TimetableExtent, limits: BookingLimits) -> TimetableExtent:

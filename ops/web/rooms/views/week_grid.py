@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import timedelta
 from typing import Final, NamedTuple
 
+from ops.terminal.time_zone import today
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.views.links import url_with_query
+from ops.web.rooms.views.booking_form import WEEKLY
+from ops.web.rooms.views.links import booking_url, url_with_query
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.periods import ALL_WEEKS, Times
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.timetable import Meeting, TimetableExtent
 
@@ -80,8 +84,16 @@ def request_url(term: str, room: Room, times: str) -> str:
     return url_with_query("/pedir", {"periodo": term, kind: "1", "necesita": room.id, "cuando": times})
 
 
-def weekly_request_url(term: str, room: Room, weekday: int, start: int, end: int, translate: Translations) -> str:
-    return request_url(term, room, f"{translate.table('short_days')[DAYS[weekday]]} {time_range_in_words(start, end)}")
+def weekly_request_url(
+    term: str, room: Room, weekday: int, start: int, end: int, translate: Translations, calendar: TermCalendar | None
+) -> str:
+    """Return the URL of the form that books a room every week from now on."""
+    if calendar is None:
+        times = f"{translate.table('short_days')[DAYS[weekday]]} {time_range_in_words(start, end)}"
+        return request_url(term, room, times)
+    first_day = max(today(), calendar.first)
+    first_day += timedelta((weekday - first_day.weekday()) % 7)
+    return booking_url(term=term, room=room.id, day=first_day, start=start, end=end) + f"&repetir={WEEKLY}"
 
 
 def duration_css_classes(minutes: int) -> str:

@@ -1,4 +1,4 @@
-"""The page *Access*: sign-in links, sessions, API tokens and calendar feeds.
+"""The page *People*: sign-in links, sessions, API tokens and calendar feeds.
 
 /sistema/accesos                 everything, for operators
 /sistema/accesos?persona=NAME    a person's links and what they created, with the form that removes them
@@ -7,7 +7,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
@@ -73,7 +74,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
             if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
         }
-        grants = _manageable_grants(person, people)[::-1]
+        grants, grantable = _manageable_grants(person, people)[::-1], _grantable_principals(person)
+        roles = _token_roles(person, ordered_faculties(config.faculty_names(), history), translate)
         defaults: dict[str, Any] = {
             "links": [grant for grant in grants if grant.kind == LINK],
             "tokens": [grant for grant in grants if grant.kind == TOKEN],
@@ -82,7 +84,9 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             "role_of": lambda link: role_in_words(link, translate),
             "is_unlogged": people.grants.is_unlogged,
             "faculties": faculties,
-            "grantable": _grantable_principals(person),
+            "grantable": grantable,
+            "token_roles": {value: name for value, name in roles.items() if grantable.keys() >= set(value.split())},
+            "token_role_of": lambda token: _token_role_in_words(token, roles, translate),
             "name_max": NAME_CHARS_MAX,
             "token_name_max": tokens.NAME_CHARS_MAX,
             "link_days": LINK_DAYS,
@@ -97,7 +101,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             "faculty": "",
             "secret": None,
             "token_name": "",
-            "chosen": [str(tokens.READ_ONLY)],
+            "token_role": "",
+            "chosen": [],
         }
         return render_template(request, template, status, **defaults | values)
 
@@ -162,31 +167,31 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
 
     def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:
-            name = normalize_nfc(str(form.get("nombre", "")).strip())
-            return create_token(request, name, list(map(str, form.getlist("como"))), form.get("confirmado") == name)
+            return create_token(request, form)
         people = get_site_context(request).people
         named = tokens.find_tokens_by_name(people, str(form["revoca"]))
         if named and not any(token in named for token in _manageable_grants(_require_user(request), people)):
             raise HTTPException(403)
         return _revoke_selected_grants(request, lambda grant: grant in named)
 
-    def create_token(request: Request, name: str, chosen: list[str], is_confirmed: bool) -> Response:
+    def create_token(request: Request, form: FormData) -> Response:
         person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        name, role = normalize_nfc(str(form.get("nombre", "")).strip()), str(form.get("permisos", ""))
+        selected, is_confirmed = list(map(str, form.getlist("como"))), form.get("confirmado") == name
+        chosen = selected or role.split()
+        show_errors = partial(render_access_page, request, 400, token_name=name, token_role=role, chosen=selected)
         grantable = _grantable_principals(person)
         if not grantable.keys() >= set(chosen):
             raise HTTPException(403)
         if not chosen:
-            return render_access_page(
-                request, 400, token_name=name, chosen=[], errors={"como": translate("tokens.no_principal")}
-            )
+            return show_errors(errors={"como": translate("tokens.no_principal")})
         if str(principals.REQUESTER) in chosen and not is_confirmed and (similar := similar_account(people, name)):
             errors = {"token": translate("access.similar_account", name=name, similar=similar)}
-            return render_access_page(request, 400, token_name=name, chosen=chosen, errors=errors, questioned=name)
+            return show_errors(errors=errors, questioned=name)
         try:
             token = tokens.create_token(people, name, [grantable[text] for text in chosen], person)
         except tokens.TokenRefused as error:
-            errors = {"token": translate(error.key, **error.values)}
-            return render_access_page(request, 400, token_name=name, chosen=chosen, errors=errors)
+            return show_errors(errors={"token": translate(error.key, **error.values)})
         except KeysError as error:
             raise HTTPException(403, str(error)) from None
         people.record_in_audit_trail(person, "created an API token", token=name, principals=chosen)
@@ -237,6 +242,23 @@ def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
     if operator_principal(person):
         roles.append(principals.REQUESTER)
     return {str(role): role for role in roles}
+
+
+def _token_roles(person: SignedInUser, faculties: Mapping[int, str], translate: Translations) -> dict[str, str]:
+    """Return the name of each role by its principals, which are sorted and separated by spaces."""
+    roles = {str(tokens.READ_ONLY): translate(f"access.roles.{READER}")}
+    if operator := operator_principal(person):
+        roles[str(operator)] = translate(f"access.roles.{OPERATOR}")
+    roles[str(principals.REQUESTER)] = translate(f"access.roles.{REQUESTER}")
+    for faculty_id, name in faculties.items():
+        value = f"{principals.faculty(faculty_id)} {principals.program(faculty_id)}"
+        roles[value] = translate("access.coordinator_of", faculty=name)
+    return roles
+
+
+def _token_role_in_words(token: Grant, roles: Mapping[str, str], translate: Translations) -> str:
+    names = sorted(map(str, token.principals))
+    return roles.get(" ".join(names)) or ", ".join(names) or translate("tokens.keys_revoked")
 
 
 def _require_user(request: Request) -> SignedInUser:

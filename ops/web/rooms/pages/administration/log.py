@@ -13,10 +13,11 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
-from ops.text.actors import actor_in_words
+from ops.text.actors import actor_in_words, person_in_words
 from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import closure_updates_in_words
+from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
@@ -27,6 +28,7 @@ from ops.web.live.log_verification import LogVerifier
 from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.import_list import import_result_in_words
 from ops.web.rooms.views.localization import KINDS, event_in_words
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
@@ -35,6 +37,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.booking import Step
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
+from projections.rooms.queries.import_summaries import summarize_import
 from projections.rooms.queries.request_schedules import (
     closure_updates,
     revisions_at,
@@ -72,6 +75,7 @@ class EventListRow(NamedTuple):
     described: DescribedEvent
     changes: Sequence[str]
     omitted: int
+    reason: str = ""
 
 
 class RoomsAtEvent(NamedTuple):
@@ -175,18 +179,29 @@ def _event_list_row(
     event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations
 ) -> EventListRow:
     """Describe an event and, for a correction, its first changes that match the filters."""
-    described = _describe_event(event, follower, translate)
+    described, history = _describe_event(event, follower, translate), follower.history
+    if logged := filters.imports.get(event.seq) or filters.undone_imports.get(event.seq):
+        summary = summarize_import(history, logged)
+        key = "log.imported" if event.seq in filters.imports else "log.import_undone"
+        what = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
+        if len(summary.faculty_ids) > 1:  # the event's role is only that of the first row's faculty
+            described = described._replace(who=person_in_words(history, event.seq, translate))
+        return EventListRow(described._replace(what=what), (), 0)
     if event.type != CORRECTED:
         principals = event.body.get("principals")  # of a new link or token
         return EventListRow(described, [", ".join(principals)] if principals else (), 0)
-    history = follower.history
     updates = list(closure_updates(history, event.body["term"], event.seq))
     updates = [update for update in updates if update.room == filters.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
     numbers = list(filters.subject.revised_requests(event.seq))
     steps = [history.booking_by_number(number).step_at(event.seq) for number in numbers[:REQUESTS_NAMED]]
     changes += _steps_in_words(steps, translate)
-    return EventListRow(described, changes, len(numbers[REQUESTS_NAMED:]))
+    omitted = len(numbers[REQUESTS_NAMED:])
+    if not changes:
+        return EventListRow(described, (), omitted)
+    # Readers look for a course or a room, so the first change is the headline.
+    reason = translated_reason(event.body["reason"], translate)
+    return EventListRow(described._replace(what=changes[0]), changes[1:], omitted, reason)
 
 
 def _format_verify_command(verifier: LogVerifier) -> str | None:

@@ -16,9 +16,11 @@ from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import EventLogReader, LogEvent
+from projections.rooms.queries.import_summaries import list_imports
 from projections.rooms.queries.people import events_of_person, known_people
 
 FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona")
+_HIDDEN_TYPES: Final = frozenset((*KINDS["names"], *KINDS["imports"], *KINDS["cluster"]))
 
 
 class LogFilters:
@@ -40,6 +42,12 @@ class LogFilters:
         self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
         self.people = known_people(history)
         self._person_event_seqs = self._read_person_filter()
+        # A filter for a room, date, faculty or type asks for single bookings, so imports are not summarized then.
+        is_summarized = not self._has_subject_filter and not self.values["tipo"]
+        imports = list_imports(history) if is_summarized else []
+        self.imports = {logged.seqs[0]: logged for logged in imports}
+        self.undone_imports = {logged.undo_seqs[0]: logged for logged in imports if logged.undo_seqs}
+        self._summarized_seqs = {seq for logged in imports for seq in (*logged.seqs, *logged.undo_seqs)}
 
     def matching_events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
         """Return the matching events that precede event `before`, newest first."""
@@ -60,14 +68,21 @@ class LogFilters:
         return f"{path}?{query}&" if query else f"{path}?"
 
     def _is_event_shown(self, seq: int) -> bool:
-        """Return whether an event has a line. Unless a type is chosen, a booking has only that of its answer."""
+        """Return whether an event has a line.
+
+        Unless a type is chosen, a booking has only that of its answer, and an import that of its first event.
+        """
         if not self._matches(seq):
             return False
         if self.values["tipo"]:
             return True
+        if seq in self._summarized_seqs:
+            return seq in self.imports or seq in self.undone_imports
         history = self._history
         if (booking := history.booking_of_event(seq)) is None:
-            return history.event_type(seq) not in KINDS["names"]
+            return history.event_type(seq) not in _HIDDEN_TYPES
+        if booking.number in self._summarized_seqs and seq == booking.answered_seq:
+            return False
         answer_seq = booking.at(history.seq).answered_seq
         return not (answer_seq > seq and history.event_summary(answer_seq) is None and self._matches(answer_seq))
 

@@ -24,12 +24,14 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.web.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
 from ops.web.actions.import_archive import FileStore
+from ops.web.actions.permissions import may_request_rooms
 from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
+from ops.web.rooms.views.import_list import import_rows_by_term
 from ops.web.rooms.views.links import day_url
 from ops.web.rooms.views.localization import (
     import_error_in_words,
@@ -87,7 +89,9 @@ def build_routes(
     async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
         linked_term = request.query_params.get("periodo", "")
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
-        context["files"] = await downloadable_files(request, store)
+        person, files = current_user(request), await downloadable_files(request, store)
+        context["imports"] = import_rows_by_term(follower.history, files, person, translations_for(request))
+        context["may_import"] = person is not None and may_request_rooms(person)
         term_rows = [_term_row(name, follower, map_builder) for name in reversed(map_builder.terms())]
         return render_template(
             request,

@@ -24,9 +24,16 @@ from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import InvalidField
 from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
-from ops.web.rooms.views.links import request_url
+from ops.web.rooms.views.links import MEETING_PATH, request_url, url_with_query
 from ops.web.rooms.views.localization import refusal_in_words
-from ops.web.rooms.views.selected_meeting import booking_editor_for, require_lifecycle_from_url
+from ops.web.rooms.views.selected_meeting import (
+    LATER,
+    SCOPE_FIELD,
+    SelectedMeeting,
+    booking_editor_for,
+    require_lifecycle_from_url,
+    selected_meeting,
+)
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
@@ -73,6 +80,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
                 errors=errors,
                 problem=problem,
                 seq=seq,
+                # Times from an offer's link are shown in the text field, with their error.
+                times_url="" if TIMES in edited else _time_form_url(selected_meeting(request, follower, lifecycle)),
                 is_for_dates=booking.calendar is not None and not is_weekly(booking.requirements.times),
                 **scope_template_context(form, booking.calendar, translate, booking.requirements),
             )
@@ -109,6 +118,14 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
         Route(f"/solicitudes/{{number:int}}/{name}", edit_booking, methods=["GET", "POST"])
         for name in ("cambiar", "horas")
     ]
+
+
+def _time_form_url(selected: SelectedMeeting | None) -> str:
+    """Return the URL of the form that changes the time from the next meeting on, or "" if there is no such meeting."""
+    if selected is None or selected.meeting is None:
+        return ""
+    scope = LATER if selected.editor.meetings[-1] != selected.meeting else ""
+    return url_with_query(f"{MEETING_PATH}/horario", selected.query_parameters | {SCOPE_FIELD: scope})
 
 
 def _detail_fields(booking: BookingState) -> dict[str, str]:

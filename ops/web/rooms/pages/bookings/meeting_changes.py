@@ -1,4 +1,4 @@
-"""/reunion/mover, horario, cancelar and restaurar: the steps from a booking's page to the preview of a change."""
+"""/reunion/mover, horario, alcance, cancelar and restaurar: the steps from a booking's page to a change's preview."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from ops.web.actions.unconfirmed_corrections import (
 )
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
-from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url
+from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url, request_url
 from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.room_choice import suitable_rooms
 from ops.web.rooms.views.selected_meeting import (
@@ -64,6 +64,8 @@ class FreeRoomChoices(NamedTuple):
 Step = Callable[[Request, SelectedMeeting, SelectedMeetings], Awaitable[Response]]
 
 VERSION_FIELD: Final = "version"
+WHOLE_BOOKING: Final = "reserva"
+"""The scope of the final cancellation."""
 _TRANSIENT_FIELDS: Final = "vista", "destino", "rechazo", "detalle"
 """The parameters that are dropped on the way back from a preview to its form."""
 _ERROR_FIELDS: Final = {"in_break": "dia", "no_weekday": "dias"}
@@ -113,7 +115,14 @@ def build_routes(
         result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{kind}")))
         return redirect_with_refusal(back_url, result, translate) if isinstance(result, Res) else result
 
+    async def ask_what_to_cancel(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        context = _template_context(request, selected, meetings)
+        del context["fields"][SCOPE_FIELD]  # this form asks for it
+        return render_template(request, "rooms/cancel_meeting.html", **context)
+
     async def preview_cancellation(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        if request.query_params.get(SCOPE_FIELD) == WHOLE_BOOKING:
+            return RedirectResponse(f"{request_url(selected.lifecycle.number)}/liberar", 303)
         return await redirect_to_preview(request, selected, CANCEL_MEETING, meetings.cancel())
 
     async def preview_restoration(request: Request) -> Response:
@@ -181,6 +190,7 @@ def build_routes(
         return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, command, result_url)
 
     steps = (
+        build_step_route("alcance", ask_what_to_cancel),
         build_step_route("cancelar", preview_cancellation),
         build_step_route("mover", move_meeting),
         build_step_route("horario", reschedule_meeting),

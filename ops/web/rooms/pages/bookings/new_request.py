@@ -130,7 +130,8 @@ def build_routes(
             closures=closures_in_words(room_map.partial_closures(), translate),
             errors=errors,
             wrong=next((name for name, error in errors.items() if error), None),
-            may_look=any(person and person.may_act_as(principals.faculty(faculty_id)) for faculty_id in faculties),
+            may_look=map_builder.grid_extent(room_map.term) is None  # the term has no meeting times
+            and any(person and person.may_act_as(principals.faculty(faculty_id)) for faculty_id in faculties),
             refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
             labels=_room_labels(room_map),
             sent=next(iter(follower.requests.find_by_id(values["id"])), None),

@@ -106,7 +106,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             requirements=requirements,
             headline=_request_headline(lifecycle, upcoming_schedule, named_meeting, translate),
             when=hours_in_words(restrict_to_weeks(requirements.hours, requirements.weeks), translate),
-            meets=meetings_in_words(schedule.when, translate),
+            meets=meetings_in_words(upcoming_schedule.when, translate),
             lacks_room=upcoming_schedule.unplaced is not None,
             problems=list(
                 describe_room_problems(lifecycle, upcoming_schedule, history.terms[lifecycle.term].catalog, translate)
@@ -140,6 +140,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, lifecycle):
             remedies = other_times_for(history, lifecycle.number, today())
         competitors = filter(None, map(follower.requests.lifecycle_of, shortfall.competitors))
+        # A section gets offers instead. A request for whole weeks can only be made again with other numbers.
+        may_ask_again = lifecycle.result in (DENIED, REJECTED, EXPIRED) and not lifecycle.hours
         original_rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
         return {
             "why": result_reason_in_words(
@@ -151,7 +153,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             "blocked": blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
             "more_blocked": shortfall.more_blocked,
             "offers": list(build_remedy_offers(lifecycle, remedies, person, translate)),
-            "ask_again": prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
+            "ask_again": prefilled_form_url(lifecycle) if may_ask_again else None,
         }
 
     return [Route(PATH + "/{number:int}", show_request_page), Route(MEETING_PATH, show_request_page)]

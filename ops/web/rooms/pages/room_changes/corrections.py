@@ -119,6 +119,7 @@ def build_routes(
             plan=room_map,
             act=action_name,
             chosen=selected_rooms,
+            chosen_title=_rooms_title(room_map, selected_rooms, translate),
             checked=checked,
             buildings=buildings,
             about=room_titles[0] if room_titles else "",

@@ -143,7 +143,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             address=f"{term_query_prefix(room_map, map_builder)}{when_query}",
             search_query=_search_query_string(room_map, map_builder, search),
             detail=detail,
-            book_url=_booking_form_url(room_map, detail.cell, search) if detail and may_book else "",
+            book_url=_booking_form_url(map_builder, room_map, detail.cell, search) if detail and may_book else "",
             is_default_view=map_builder.has_only_all_week_requests(room_map.term),
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term)
@@ -165,7 +165,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         links = {
             cell.room.id: Markup('<a href="{}">{}</a>').format(url, translate("schedule.book"))
             for cell in room_map.cells
-            if cell.state == FREE and (url := _booking_form_url(room_map, cell, search))
+            if cell.state == FREE and (url := _booking_form_url(map_builder, room_map, cell, search))
         }
         if links and signed_in_audience(request, config).may_book:
             room_column = _COLUMNS.index("rooms.room")
@@ -197,7 +197,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
     ]
 
 
-def _booking_form_url(room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> str:
+def _booking_form_url(map_builder: RoomMapBuilder, room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> str:
     """Return the URL of the form that books a room for the searched times, or "" if it is not free then."""
     is_partly_free = cell.state == SHARED and not room_map.hours
     if room_map.is_over or not (cell.state == FREE or is_partly_free):
@@ -207,7 +207,7 @@ def _booking_form_url(room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> 
     if len(occurrences) == 1:
         day, start, end = occurrences[0]
         return booking_url(term=term, room=room.id, day=day, start=start, end=end, people=search.seats)
-    if is_partly_free and room_map.calendar is not None:
+    if not hours and room_map.calendar is not None and map_builder.grid_extent(term) is not None:
         return booking_url(term=term, room=room.id, people=search.seats)
     return request_url(term, room, search.when if hours else "")
 

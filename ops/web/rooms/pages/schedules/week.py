@@ -251,7 +251,9 @@ def _build_week_timetable(
         blocks = list(mark_closed_periods(that_day, cell.closure if cell else None, day, translate))
         ask = None
         if cell is not None and cell.state != CLOSED and not all_week and not room_map.is_over:
-            ask = partial(weekly_request_url, room_map.term, cell.room, day, translate=translate)
+            ask = partial(
+                weekly_request_url, room_map.term, cell.room, day, translate=translate, calendar=room_map.calendar
+            )
         columns.append(GridColumn(translate.table("days")[DAYS[day]].capitalize(), blocks, ask))
     all_week_names = [meeting.room.id if cell is None else meeting.new_name or meeting.program for meeting in all_week]
     groups, minutes = _weekly_use(by_hour)

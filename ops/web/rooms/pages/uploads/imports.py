@@ -45,7 +45,6 @@ from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
@@ -121,7 +120,6 @@ class _ImportPages:
             "whole_term": False,
             "list_name": "",
         } | values
-        values["files"] = await downloadable_files(request, FileStore(self._directory))
         faculties = self._faculty_choices(request)
         return render_template(
             request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
@@ -329,9 +327,10 @@ class _ImportPages:
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
         job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
-        sending = threading.Thread(target=_send_import_job, args=(job, sender), daemon=True)
+        store = FileStore(self._directory)
+        await job.store_file(store)
+        sending = threading.Thread(target=_send_import_job, args=(job, sender, store), daemon=True)
         sending.start()
-        await job.store_file(FileStore(self._directory))
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
 
 
@@ -388,7 +387,7 @@ def _preview_timeout_s(job: ImportJob) -> float:
     return PLANNING_PATIENCE_S if job.parsed_file.has_hours else PREVIEW_WAIT_S
 
 
-def _send_import_job(job: ImportJob, sender: ImportSender) -> None:
+def _send_import_job(job: ImportJob, sender: ImportSender, store: FileStore) -> None:
     """Submit an import's requests in a background thread. Errors are stored in the job."""
     try:
         sender.run(is_unattended=False)
@@ -397,4 +396,6 @@ def _send_import_job(job: ImportJob, sender: ImportSender) -> None:
     except (EsError, OSError, CommandExit) as error:
         job.error = str(error)
     finally:
+        if job.stored_key and job.submission is not None and job.submission.import_id:
+            store.record_import(job.stored_key, job.submission.import_id)
         job.is_sending = False

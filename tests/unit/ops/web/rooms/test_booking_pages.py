@@ -181,7 +181,7 @@ def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(camp
     campus.do(ending)
     text = site.text(panel(campus, "2027-03-08")).replace("\N{WORD JOINER}", "")
     assert "Monday, March 8, 8:00–10:00 A1, 20 seats" in text
-    assert "Cancel meeting" not in text
+    assert "Cancel…" not in text
     site.get(panel(campus, "2027-03-08", "/cancelar"), 403)
 
 
@@ -231,7 +231,7 @@ def test_changes_are_offered_only_with_the_key_of_the_faculty(campus, site, pers
     code = create_sign_in_code(site.directory, person)
     site.headers["cookie"] = f"aulario-http={UserSessions(site.config, site.directory).sign_in(code)}"
     text = site.text(panel(campus))
-    assert ("Cancel meeting" in text, "Undo" in text) == (offers_changes, offers_changes)
+    assert ("Cancel…" in text, "Undo" in text) == (offers_changes, offers_changes)
     site.get(panel(campus, step="/mover"), 200 if offers_changes else 403)
     site.get(panel(campus, step="/horario"), 200 if offers_changes else 403)
 

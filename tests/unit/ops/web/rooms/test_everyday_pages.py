@@ -84,7 +84,7 @@ def test_number_of_free_rooms_links_to_the_day_grid(site):
     assert links(site, "/hoy?fecha=2027-03-15", "free")[0] == "/aulas?periodo=spring&fecha=2027-03-15&desde=08:00"
 
 
-@pytest.mark.parametrize(("path", "label"), [("/pedir/lista", "Import"), ("/aulas/semana", "Rooms")])
+@pytest.mark.parametrize(("path", "label"), [("/pedir/lista", "Terms"), ("/aulas/semana", "Calendar")])
 def test_navigation_marks_only_the_nearest_entry(site, path, label):
     assert re.findall(r'aria-current="page">([^<]*)', site.get(path).partition("</header>")[0]) == [label]
 

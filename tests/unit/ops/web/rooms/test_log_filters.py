@@ -78,6 +78,7 @@ def test_recording_date_selects_by_the_time_of_the_event(site):
 def test_correction_row_says_what_changed_and_links_to_the_schedule(site):
     query = "/registro?aula=A2&fecha=2027-03-15"
     assert "Sistemas algebra: A2 instead of A1, March 15" in site.text(query)
+    assert "Rooms of term" not in site.text(query).partition("The rooms after each event")[0]
     assert 'href="/aulas/semana?aula=A2&amp;fecha=2027-03-15"' in site.get(query)
 
 

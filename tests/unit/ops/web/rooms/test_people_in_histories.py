@@ -53,7 +53,7 @@ def test_log_page_names_each_person_and_has_one_line_for_a_booking(site):
     for who in ("Token sis · Ingeniería", "Olga Núñez · Operator (ana)", "<root> (command line) · Operator (ana)"):
         assert who in text
     assert "<root>" not in site.get("/registro")
-    assert listed_types(site, "")[-5:] == ["DirectoryActivated", "Confirmed", "Confirmed", "Corrected", "Released"]
+    assert listed_types(site, "")[-5:] == ["TermDated", "Confirmed", "Confirmed", "Corrected", "Released"]
     assert listed_types(site, "tipo=proposed") == ["Reserved", "Reserved"]
 
 
