@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import product
+from typing import Final
 
 from nodes.imports.files.diagnostics import UNUSED_COLUMN_WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.request_import import RequestImport
 from nodes.imports.tables.columns import IGNORED, format_columns_option, truncate_for_message
+
+_COLUMNS_TRIED_MAX: Final = 3
 
 
 def suggest_columns(result: RequestImport, warning: Diagnostic, read: Callable[[str], RequestImport]) -> str | None:
@@ -16,11 +20,12 @@ def suggest_columns(result: RequestImport, warning: Diagnostic, read: Callable[[
 
     `read` reads the file with such a value.
     """
-    for field in UNUSED_COLUMN_WARNINGS[warning.code]:
+    names = warning.about[0].split(", ") if warning.code == "merged_courses" else warning.about[:1]
+    for name, field in product(names[:_COLUMNS_TRIED_MAX], UNUSED_COLUMN_WARNINGS[warning.code]):
         columns = list(result.columns)
         for index, column in enumerate(columns):
             title = truncate_for_message(column.title) or str(index + 1)
-            if column.field == IGNORED and title == warning.about[0]:
+            if column.field == IGNORED and title == name:
                 columns[index] = column._replace(field=field)
         option = format_columns_option(columns)
         try:
@@ -33,12 +38,17 @@ def suggest_columns(result: RequestImport, warning: Diagnostic, read: Callable[[
     return None
 
 
-def without_advice_on_copies(result: RequestImport, read_all_sheets: Callable[[], RequestImport]) -> RequestImport:
-    """Drop the warning about other sheets if they only repeat the rows that were read."""
+def with_checked_sheet_advice(result: RequestImport, read_all_sheets: Callable[[], RequestImport]) -> RequestImport:
+    """Drop the warning about other sheets if they only repeat the rows that were read.
+
+    If they would stop the import, the warning stays, but they are not offered.
+    """
     try:
         trial = read_all_sheets()
     except InvalidImportFile:
-        return result  # the user must still learn that sheets are left out
+        return replace(result, similar_sheets=())
+    if trial.problems and not result.problems and not trial.unknown_faculties:
+        return replace(result, similar_sheets=())
     unclear_rows = [{(row.program, row.group, row.typed) for row in one.left_out} for one in (result, trial)]
     if trial.problems or _contents(trial) != _contents(result) or unclear_rows[0] != unclear_rows[1]:
         return result

@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic
-from nodes.imports.request_rows import CRN, PROGRAM, SECTIONS, WEEKDAYS, WEEKS
+from nodes.imports.request_rows import CRN, PROGRAM, SECTIONS, WEEKS
 from nodes.imports.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
 from nodes.imports.tables.columns import (
     DAYS,
@@ -183,6 +183,4 @@ def possible_course_columns(table: DetectedTable) -> Sequence[int]:
 
 def find_days_column_without_times(table: DetectedTable) -> int | None:
     """Return a filled days column in a table that has no meeting times, or None."""
-    if table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
-        return None
     return next((index for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None)

@@ -10,7 +10,7 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, NamedTuple
 
-from nodes.imports.advice import without_advice_on_copies
+from nodes.imports.advice import with_checked_sheet_advice
 from nodes.imports.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.overlapping_rows import merge_overlaps
@@ -94,7 +94,7 @@ def read_requests(
     if not result.similar_sheets:
         return result
     all_sheets = replace(options, sheets=(ALL_SHEETS,))
-    return without_advice_on_copies(result, partial(_read_source, source, all_sheets, previous_rooms))
+    return with_checked_sheet_advice(result, partial(_read_source, source, all_sheets, previous_rooms))
 
 
 def _read_source(

@@ -172,6 +172,7 @@ UNUSED_COLUMN_WARNINGS: Final = {
     "unused_dates": ("dates",),
     "unused_days": ("days",),
     "unused_times": ("until", "hours"),
+    "merged_courses": ("program",),
 }
 """The warnings that name an unused column, with the fields that it may hold."""
 

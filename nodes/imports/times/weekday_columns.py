@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from itertools import product
 from typing import Final
 
 from es.name_validation import fold_for_search
-from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.request_rows import WEEKDAYS
 from nodes.imports.tables.cells import means_no, words_in
-from nodes.imports.tables.columns import DAYS, IGNORED, format_columns_option
+from nodes.imports.tables.columns import DAYS, IGNORED, cell_at, format_columns_option
 from nodes.imports.tables.table_detection import DetectedTable
 from nodes.imports.times.calendar_names import BUILT_IN_DAYS
-from nodes.imports.times.time_parser import are_mostly_times, are_weekday_cells
-from nodes.imports.times.weekdays import FRIDAY, MONDAY, SUNDAY
+from nodes.imports.times.time_parser import MeetingTimeParser, are_mostly_times, are_weekday_cells
+from nodes.imports.times.weekdays import FRIDAY, MONDAY, SUNDAY, TimeParseError
 
 _WEEK: Final = len(WEEKDAYS)
 _NAMES: Final = {language: fold_for_search(days).split(",") for language, days in BUILT_IN_DAYS.items()}
@@ -35,11 +36,31 @@ def map_weekday_row(table: DetectedTable) -> DetectedTable:
         return table
     has_days = any(are_weekday_cells(list(cells)) for cells in _filled_columns(table, DAYS))
     if has_days and all(_are_marks(table.distinct_cells(index)) for index in run):
-        run = dict.fromkeys(run, IGNORED)  # the marks only repeat the column of days
+        table = _with_warnings_of_further_days(table, run)
+        run = dict.fromkeys(run, IGNORED)  # the marks usually only repeat the column of days
     columns = [column._replace(field=run.get(index, column.field)) for index, column in enumerate(table.columns)]
     if columns == list(table.columns):
         return table
     return replace(table, columns=columns, released_fields={index: table.columns[index].field for index in run})
+
+
+def _with_warnings_of_further_days(table: DetectedTable, run: Mapping[int, str]) -> DetectedTable:
+    """Return the table with a warning for each column of `run` that marks a day which the row's days lack."""
+    notes, day_columns = Diagnostics(table.notes), table.column_indexes(DAYS)
+    cells = [cell for column in _filled_columns(table, DAYS) if are_weekday_cells(list(column)) for cell in column]
+    parser, days_of_cell = MeetingTimeParser([f"{cell} 8-9" for cell in cells]), {}
+    for cell in cells:
+        with suppress(TimeParseError):
+            days_of_cell[cell] = {WEEKDAYS[day] for day in parser.days_in(cell)}
+    for index, day in run.items():
+        rows = [
+            row
+            for row in table.rows_with(index, _filled(table.distinct_cells(index)))
+            if not any(day in days_of_cell.get(cell_at(row, column), ()) for column in day_columns)
+        ]
+        if rows:
+            notes.add("unused_days", table.title(index), cell_at(rows[0], index), rows=rows)
+    return replace(table, notes=notes.all())
 
 
 def require_whole_week(table: DetectedTable) -> None:

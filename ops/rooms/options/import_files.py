@@ -40,11 +40,9 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 _Read = TypeVar("_Read", RoomImport, "RequestImport")
 
 _REMEDIES: Final = {
-    "similar_sheets": "add --all-sheets to read them",
-    "merged_courses": "if one does, name it program in --columns",
     "hidden": "unhide the rows to include them",
     "no_known_faculty": "use --add-faculties, --columns or --faculty ID",
-    "no_times": "name the times with --columns",
+    "no_times": "if columns have the times, title them Hours, or Start and End",
 }
 _TRIALS_MAX: Final = 3
 """The number of warnings for which a file is read again, to try a remedy."""
@@ -128,7 +126,8 @@ def read_import_file(
                 parsed_file = read(data, sheets=(ALL_SHEETS,))
     except InvalidImportFile as error:
         raise import_error(path, error) from None
-    print_warnings(parsed_file.notes, suggest_columns and partial(suggest_columns, data, parsed_file))
+    suggest = suggest_columns and partial(suggest_columns, data, parsed_file)
+    print_warnings(parsed_file.notes, suggest, offers_sheets=bool(parsed_file.similar_sheets))
     return parsed_file
 
 
@@ -138,17 +137,25 @@ def import_error(path: Path, error: InvalidImportFile) -> CommandExit:
 
 
 def print_warnings(
-    notes: Iterable[Diagnostic], suggest_columns: Callable[[Diagnostic], str | None] | None = None
+    notes: Iterable[Diagnostic],
+    suggest_columns: Callable[[Diagnostic], str | None] | None = None,
+    *,
+    offers_sheets: bool = True,
 ) -> None:
     """Print the import notes that are warnings to stderr."""
     trials = 0
     for note in notes:
         if note.code in WARNINGS:
             remedy = f"; {_REMEDIES[note.code]}" if note.code in _REMEDIES else ""
+            if note.code == "similar_sheets":
+                remedy = (
+                    "; add --all-sheets to read them" if offers_sheets else "; they have errors, which --sheet shows"
+                )
             if suggest_columns and note.code in UNUSED_COLUMN_WARNINGS and trials < _TRIALS_MAX:
                 trials += 1
                 if columns := suggest_columns(note):
-                    remedy = f"; to use the column, add --columns {printable_text(shlex.quote(columns))}"
+                    purpose = "to keep them apart" if note.code == "merged_courses" else "to use the column"
+                    remedy = f"; {purpose}, add --columns {printable_text(shlex.quote(columns))}"
             echo(f"warning  {printable_text(str(note))}{remedy}", err=True)
 
 

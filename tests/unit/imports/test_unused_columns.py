@@ -7,6 +7,7 @@ import pytest
 from nodes.imports.advice import suggest_columns
 from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
 from nodes.imports.requests import read_requests
+from ops.rooms.options.import_files import read_import_file
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.imports.files import workbook
 from tests.unit.rooms.planning.campus import TERM
@@ -160,3 +161,33 @@ def test_every_section_that_leaves_its_named_room_is_listed():
     combined, unknown = registrar.report.rows_losing_named_rooms
     assert combined.room_problem == {"plain": "Law A leaves large", "large": "Art A leaves plain"}[combined.rooms[0]]
     assert unknown.room_problem == "Attic 3 is not a room of this term"
+
+
+def test_marks_that_add_to_a_column_of_days_get_a_warning():
+    imported = read("Course,Days,M,T,W,TH,F,Time\nArt,M,x,,x,,,9-10\nLaw,TR,,x,,x,,9-10\n")
+    assert warnings(imported) == [("unused_days", "W", "x", 2)]
+
+
+@pytest.mark.parametrize(("titles", "cells"), [("Von,Fin2", "900,1000"), ("Hours", "3"), ("Start,End", ",")])
+def test_days_beside_unreadable_times_get_a_warning_before_rooms_are_booked_for_the_whole_week(titles, cells):
+    assert warnings(read(f"Course,Seats,Days,{titles}\nArt,20,MWF,{cells}\n")) == [("no_times", "Days", 2)]
+
+
+@pytest.mark.parametrize(
+    ("second", "columns"), [("2300", "program,program,group,hours,-"), ("2" * 300, "program,-,group,hours,program")]
+)
+def test_column_that_tells_merged_courses_apart_is_tried(second, columns):
+    text = f"Subject,Kennung,Sec,Hours,Zweig\nBiology,1400,A,Mo 8-9,p\nBiology,{second},A,Tu 8-9,q\n"
+    imported = read(text)
+    [warning] = imported.notes
+    assert suggest_columns(imported, warning, lambda option: read(text, columns=option)) == columns
+
+
+def test_sheet_that_would_stop_the_import_is_named_but_not_advised(capsys, tmp_path):
+    path = tmp_path / "list.xlsx"
+    path.write_bytes(
+        workbook([["Course", "Seats"], ["Art", "10"], ["Law", "20"]], [["Course", "Seats"], ["Zoo", "many"]])
+    )
+    assert read_import_file(path, read).similar_sheets == ()
+    warning = capsys.readouterr().err
+    assert "Hoja2" in warning and "--all-sheets" not in warning
