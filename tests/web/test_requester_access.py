@@ -168,7 +168,7 @@ def test_a_requesters_token_has_its_name_questioned_and_ends_when_the_person_is_
     linked_requester(site, "tomas.rey@example.edu")
     page, api = site.browse("/sistema/programas", language="en"), Api(site.cluster)
     page.fill("#token-name", "tomas.rey")
-    page.check("[value=requester]")
+    page.select("#permisos", "Requester")
     page.click("Create a token")
     assert "tomas.rey@example.edu already exists" in page.text("#token-name-error")
     page.click("Create a token")
