@@ -16,11 +16,13 @@ from projections.rooms.commands import (
     SetTermRules,
 )
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted, MailPositionSaved
+from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, ImportStarted, MailPositionSaved
+from projections.rooms.directory.grants import LINK, TOKEN
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from tests.replay.activated_history import grant
 from tests.unit.rooms.histories import LABELLED
 
 TERM, OPERATOR = "2030-2", "operator:ana"
@@ -105,3 +107,6 @@ def add_requests_history(driver):
     ask_weekly("flooded", "WE 08:00-10:00", "A2")
     do(CorrectPlacements("flood", term, OPERATOR, "flood", closes=("A2",), first="2031-03-01"))
     ask_weekly("pending", "TH 08:00-10:00")
+    for kind, name in ((LINK, "eva@example.edu"), (TOKEN, "ivan@example.edu")):
+        created = grant(kind, name)._replace(scope=(("requester", ""),), expires_us=2_000_000_000_000_000)
+        do(ChangeDirectory(f"grant for {name}", GrantCreated(created), OPERATOR))

@@ -11,6 +11,8 @@ import msgpack
 import pytest
 
 from es.log.snapshot import Snapshot, catch_up, restore, state_digest
+from nodes.rooms.principals import REQUESTER
+from ops.cluster.grants.log import grant_from_log
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
@@ -116,6 +118,14 @@ def test_stored_snapshots_of_format_level_2_have_the_moments_and_the_meetings_th
 def test_stored_snapshots_have_the_mail_position() -> None:
     position = restored_history("rooms-mail").directory.mail_position
     assert (position.sender, position.recipient, position.deferred) == ("a", "owner:eva", ("faculty:1",))
+
+
+def test_stored_grants_have_the_requester_role() -> None:
+    grants = map(grant_from_log, restored_history("rooms-requester-grants").directory.grants.values())
+    assert {(grant.kind, grant.name) for grant in grants if grant.keys == {REQUESTER: ""}} == {
+        ("link", "eva@example.edu"),
+        ("token", "ivan@example.edu"),
+    }
 
 
 def test_stored_booking_without_meetings_is_released() -> None:
