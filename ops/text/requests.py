@@ -35,6 +35,8 @@ def result_reason_in_words(
     rooms_left_text = translate(f"reason.left{fitting}", count=sum(free_counts), rooms=rooms_left)
     requested_text = request_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
     sentences = [translate("reason.asked", rooms=requested_text)]
+    if reason.is_over_capacity:
+        return f"{sentences[0]} {translate('reason.over_capacity')}"
     if reason.code in (NOT_ENOUGH, FEWER):
         sentences.append(translate("reason.not_enough", left=rooms_left_text, count=reason.missing))
         if reason.shared:

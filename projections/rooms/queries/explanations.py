@@ -186,7 +186,7 @@ def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request
 
 
-@added_fields("is_planned")
+@added_fields("is_planned", later=[("is_over_capacity",)])
 class ResultExplanation(NamedTuple):
     """The explanation of a result: the rooms that were requested, free and granted.
 
@@ -203,6 +203,7 @@ class ResultExplanation(NamedTuple):
     - `taken`, `taken_more`: if rooms were missing, some suitable rooms with the requests that occupied them, and the
       number of further such rooms
     - `is_planned`: whether the sender chose the room: a user, or the plan of an import
+    - `is_over_capacity`: whether an operator chose it although it has too few seats. Free rooms are then of any size
     """
 
     code: str
@@ -223,6 +224,7 @@ class ResultExplanation(NamedTuple):
     taken: Sequence[UnavailableRooms] = ()
     taken_more: int = 0
     is_planned: bool = False
+    is_over_capacity: bool = False
 
 
 def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
@@ -294,6 +296,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         taken=unavailable,
         taken_more=omitted_count,
         is_planned=planned_selection is not None,
+        is_over_capacity=parameters.policy == OVER_CAPACITY,
     )
 
 
