@@ -136,6 +136,7 @@ def test_operator_books_a_room_that_is_too_small(site, browse, term, import_list
     page.check("[name=aula]")
     page.submit()
     assert f"{term}-1 has 48 seats for {students} students." in page.text("main")
+    assert page.text(".why p").endswith("November 10. An operator chose the room although it has too few seats.")
     assert f"{students} students, 48 seats" in browse(f"/hoy?periodo={term}", language="en").text("#over_capacity")
     assert "2 unchanged" in import_list(courses, code=0)
     site.run("audit", "check")
@@ -166,7 +167,7 @@ def test_import_keeps_a_room_that_is_too_small_only_where_an_operator_says_so(si
 
     page = preview_list_with_rooms(browse, term)
     page.check("[name=conserva][value='0']")
-    page.click("Plan again with the ticked rooms")
+    page.submit()  # a new tick is previewed before anything is sent
     assert ("Art" in page.text("#over_capacity"), "Art" in page.text("#displaced")) == (True, False)
     page.submit()
     assert site.run("allocations", "--term", term).count(f"{term}-1") == 1

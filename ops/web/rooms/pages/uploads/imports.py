@@ -342,7 +342,8 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     elif choice := fields.get("cambios"):
         replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
         job.options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
-    elif "sobrecupo" in fields:
+    elif "sobrecupo" in fields or ("casillas" in fields and _ticked_rows(fields, "conserva") != options.over_capacity):
+        # These boxes belong to the form that sends, so that a tick is previewed and never silently ignored.
         if person.operator is None:
             raise HTTPException(403)
         job.options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
