@@ -61,7 +61,7 @@ def test_room_detail_shows_current_and_earlier_holders(browse, visit):
     page.click("Ver la solicitud")
     assert page.text("h1") == "Química recibió 9 aulas"
     page.click("Evento ")
-    assert "para Química" in page.text("#moment aside h2")
+    assert "Química recibió" in page.text("#moment aside h2")
 
 
 def test_search_and_filter_survive_a_reload(visit: Visitor) -> None:
