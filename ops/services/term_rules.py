@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from itertools import groupby
 
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, format_time_of_day, weekdays_by_time
@@ -19,14 +20,20 @@ def parse_opening_hours(text: str) -> Hours:
         raise ValueError(str(error)) from None
 
 
-def format_opening_hours(hours: Hours) -> str:
-    """Return hours in a form that `parse_opening_hours` reads: `Mo-Fr 07:00-21:00, Sa 08:00-13:00`."""
+def format_opening_hours(hours: Hours, day_names: Mapping[str, str] | None = None) -> str:
+    """Return hours in a form that `parse_opening_hours` reads: `Mo-Fr 07:00-21:00, Sa 08:00-13:00`.
+
+    `day_names` has the translated abbreviation of each of DAYS.
+    """
+    day_names = day_names or {day: day.title() for day in DAYS}
     ranges = []
     for (start, end), weekdays in weekdays_by_time(hours).items():
         times = f"{format_time_of_day(start * SLOT_MINUTES)}-{format_time_of_day(end * SLOT_MINUTES)}"
         for _, run in groupby(enumerate(weekdays), key=lambda pair: pair[1] - pair[0]):  # consecutive days
             days = [day for _, day in run]
-            separator = "-" if len(days) > 2 else " "  # the parser finds Mo-Tu ambiguous
-            names = separator.join(DAYS[day].title() for day in dict.fromkeys((days[0], days[-1])))
-            ranges.append((days[0], start, f"{names} {times}"))
+            names = [day_names[DAYS[day]] for day in days]
+            # The parser refuses other ranges, such as Mo-We, because they may also mean two days.
+            is_range = days[0] == 0 and len(days) >= 5
+            days_text = f"{names[0]}-{names[-1]}" if is_range else " ".join(names)
+            ranges.append((days[0], start, f"{days_text} {times}"))
     return ", ".join(text for _, _, text in sorted(ranges))

@@ -66,7 +66,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 
     async def show_form(request: Request) -> Response:
         term = require_editable_term(request, map_builder)
-        return render_form(request, term, _form_values(history.rules(term) or _propose_rules(history, term)), {})
+        rules = history.rules(term) or _propose_rules(history, term)
+        return render_form(request, term, _form_values(rules, translations_for(request)), {})
 
     async def save_rules(request: Request) -> Response:
         term, form, person = (
@@ -99,10 +100,10 @@ def _propose_rules(history: RequestHistory, term: str) -> TermRules:
     return latest._replace(open_to=EVERYONE if has_courses(history, term) else OPERATORS)
 
 
-def _form_values(rules: TermRules) -> dict[str, str]:
+def _form_values(rules: TermRules, translate: Translations) -> dict[str, str]:
     values = {name: str(getattr(rules, name)) for name in ("open_to", *_NUMBERS)}
     values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
-    values["hours"] = format_opening_hours(rules.hours)
+    values["hours"] = format_opening_hours(rules.hours, translate.table("short_days"))
     values["lock_past"] = "1" if rules.lock_past else ""
     return values
 
