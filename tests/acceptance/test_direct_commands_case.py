@@ -93,6 +93,27 @@ def test_typo_of_an_imported_name_is_noticed_through_the_faculty(running, term, 
     assert ask(f"Álgebra {term}")["status"] == "ACCEPTED", "the faculty must not suggest the typo in return"
 
 
+@pytest.mark.parametrize("has_rules", [False, True])
+def test_direct_request_is_compared_with_unused_configured_names(term, run, cut_off, tmp_path, has_rules):
+    name = f"Óptica {term}"
+    config = replace(cut_off, faculties=(replace(cut_off.faculty(1), programs={name: name}),))
+    assert run(config, "request", f"First {term}", 1, 0).returncode == 0
+    if has_rules:  # an operator then bypasses the faculty at once
+        rules = aulario("term", "rules", term, "--open-to", "operators", "--config", tmp_path / "aulario.toml")
+        assert rules.returncode == 0, rules.stderr
+    result = run(config, "request", f"optica {term}", 1, 0)
+    assert result.returncode == 0, result.stderr
+    assert f"the existing program {name} has a name similar" in " ".join(result.stderr.split())
+    assert "similar" not in run(config, "request", f"optica {term}", 2, 0).stderr, "the name is known by now"
+
+
+def test_resent_request_notes_the_unreachable_faculty_once(term, run, cut_off):
+    assert run(cut_off, "request", f"Música {term}", 1, 0).returncode == 0
+    result = run(cut_off, "request", f"musica {term}", 1, 0)
+    assert (result.returncode, "has a name similar" in " ".join(result.stderr.split())) == (0, True)
+    assert result.stderr.count("could not connect to faculty") == 1
+
+
 def test_without_an_operators_key_commands_need_the_faculty(running, term, run, machine, cut_off, courses):
     secret_path(machine.keys, OPERATOR).unlink()
     request = run(cut_off, "request", "Optics", 1, 0)

@@ -20,7 +20,7 @@ from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fi
 from nodes.transport.sockets import context
 from ops.rooms.bookings.request_aliases import RequestCommand
 from ops.rooms.bookings.request_prompts import resolve_mistake_warning
-from ops.rooms.bookings.request_sending import choose_request_sender
+from ops.rooms.bookings.request_sending import RequestSender
 from ops.rooms.options.request_options import DayOptions, RequestOptions
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times
@@ -143,7 +143,7 @@ def _submit_request(
             raise click.UsageError("--review requires a terminal")
         program_id = look_up_program_id(cluster, faculty_id, request.program)
     cluster_flags = cluster.cluster_flag
-    send = choose_request_sender(config, faculty_id, cluster_flags)
+    sender = RequestSender(cluster, config, faculty_id)
     interrupt_on_signals()
     start_s = time.monotonic()
     next_request: ProgramRequest | None = request
@@ -154,7 +154,7 @@ def _submit_request(
                 if review:
                     response, elapsed_us = review_proposal(config, faculty_id, program_id, request, sockets)
                 else:
-                    response, elapsed_us = send(request, sockets)
+                    response, elapsed_us = sender.send(request, sockets)
                 next_request = resolve_mistake_warning(request, response)
         exit_code = _exit_code(response)
     except KeyboardInterrupt:
