@@ -15,6 +15,7 @@ from ops.text.dates import date_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and
 from ops.text.translations import Translations
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
+from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, restrict_to_weeks
 from projections.rooms.domain.term_calendar import parse_date
@@ -44,11 +45,16 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     if reason is None or translate.language == ENGLISH:
         return reason or ""
     if isinstance(reason, DetailedReason):
-        return _translate_reason_code(reason.code, reason.values, translate)
+        text, held_room = _translate_reason_code(reason.code, reason.values, translate), HeldRoom.from_reason(reason)
+        return text if held_room is None else f"{text} {held_room_in_words(held_room, translate)}"
     for code, pattern in _LEGACY_PATTERNS.items():
         if match := re.fullmatch(pattern, reason):
             return _translate_reason_code(code, _parse_legacy_values(match), translate)
     return ""
+
+
+def held_room_in_words(held: HeldRoom, translate: Translations) -> str:
+    return translate("details.held_for_request", room=held.room, program=held.name, request=held.request)
 
 
 def violation_in_words(rule: str, values: Mapping[str, Any], translate: Translations) -> str:

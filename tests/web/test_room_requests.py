@@ -290,7 +290,7 @@ def test_a_new_term_is_proposed_the_last_rules_and_is_hidden_while_it_is_prepare
     operator = ProxyClient(site, OPERATOR, "/aulas?periodo=2027-1")
     operator.click("Set the rules")
     assert operator.is_checked("[value=operators]")
-    assert operator.value("Opening hours") == "Mo-Fr 08:00-20:00, Sa 09:00-12:00"
+    assert operator.value("Opening hours") == "Mon-Fri 08:00-20:00, Sat 09:00-12:00"
     operator.fill("Opening hours", "always")
     operator.fill("Rooms without approval", "Studdy")
     operator.submit()
@@ -340,6 +340,47 @@ def test_a_user_who_is_listed_only_as_operator_books_for_any_faculty(site, room)
     operator = ProxyClient(site, OPERATOR)
     ask(operator, room, "Board meeting", facultad="2")
     assert "reservada=1" in operator.url
+
+
+def test_an_imported_section_names_and_links_the_request_that_blocks_it(site, lecturer, room):
+    url = ask(lecturer, room, "In the way")
+    site.run("request", "--faculty", 1, f"Booked {room}", 1, 0, "--when", "We 15-16", "--need", room)
+    rows = f"1,Blocked {room},We 13-15,{room}\n1,Blocked twice {room},We 14-16,{room}"
+    page = ProxyClient(site, OPERATOR, f"/pedir/lista?periodo={TERM}")
+    page.upload("#archivo", Upload("blocked.csv", f"Faculty,Course,Hours,Features\n{rows}".encode()))
+    page.submit()
+    assert page.text("main").count(f"{room} is held for pending request {number_in(url)}, In the way") == 1
+    assert url.endswith(page.find(".import-rows", "See the pending request").link("See the pending request")["href"])
+
+
+def test_a_changed_row_names_the_request_that_blocks_it(site, lecturer, room, tmp_path):
+    url, path = ask(lecturer, room, "In the way"), tmp_path / "courses.csv"
+    path.write_text(f"Faculty,Course,Hours,Features\n1,Longer {room},We 13-14,{room}")
+    site.run("import", path, "--term", TERM, "--yes")
+    path.write_text(path.read_text().replace("13-14", "13-15"))
+    output = " ".join(site.run("import", path, "--term", TERM, "--yes", code=1).split())
+    assert f"{room} is held for pending request {number_in(url)}, In the way" in output
+
+
+def test_a_section_that_loses_its_named_room_names_the_request(site, lecturer, room, tmp_path):
+    url, path = ask(lecturer, room, "In the way"), tmp_path / "courses.csv"
+    path.write_text(f"Faculty,Course,Hours,Room\n1,Named {room},We 14-15,{room}")
+    output = " ".join(site.run("import", path, "--term", TERM, "--keep-rooms", "--yes").split())
+    assert f"{room} is held for pending request {number_in(url)}, In the way" in output
+
+
+def test_an_edit_names_and_links_the_request_that_blocks_it(site, lecturer, room):
+    url = ask(lecturer, room, "In the way")
+    site.run("request", "--faculty", 1, f"Edited {room}", 1, 0, "--when", "We 13-14", "--need", room)
+    operator = ProxyClient(site, OPERATOR, f"/solicitudes?periodo={TERM}")
+    operator.goto(operator.link(f"Edited {room}")["href"] + "/cambiar?cuando=We+13-15")
+    assert f"{room} is held for pending request {number_in(url)}, In the way" in operator.text("main")
+    assert url.endswith(operator.find("#blocking")["href"])
+
+
+def test_the_rules_form_shows_opening_hours_in_the_users_language(site):
+    page = ProxyClient(site, OPERATOR, f"/periodos/reglas?periodo={TERM}", "es")
+    assert page.find("[name=hours]")["value"] == "Lu-Vi 08:00-20:00, Sá 09:00-12:00"
 
 
 def test_only_an_operator_sets_rules(coordinator):

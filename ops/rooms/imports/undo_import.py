@@ -63,7 +63,7 @@ def undo_import(
     """Undo an import: withdraw its new bookings, reverse its changes and reinstate the bookings that it released.
 
     IMPORT is the import's id or the number of any of its events; the default is the latest import. A booking that was
-    changed since, or whose former room is taken, is listed and left alone. Meetings that have ended since the
+    changed since, or whose former room is not free, is listed and left alone. Meetings that have ended since the
     import stay as they were. Repeat the command if it is interrupted.
 
     Exit status 0 if everything is undone, 1 if a booking is left alone or the import cannot be undone, 3 if no primary

@@ -58,6 +58,7 @@ class RowResult(NamedTuple):
     - `times`: the meetings that are booked, if it is accepted
     - `meetings`: for a changed row, the meetings that change, in words
     - `room_problem`: for a new row that is to keep the room that it names, why it does not
+    - `blocking_request`: the number of the pending request that `reason` or `room_problem` names
     """
 
     kind: RowKind
@@ -77,6 +78,7 @@ class RowResult(NamedTuple):
     times: Hours = ()
     meetings: Sequence[str] = ()
     room_problem: str = ""
+    blocking_request: int | None = None
 
 
 class ImportReport:
@@ -167,6 +169,15 @@ class ImportReport:
         changes = [change_in_words(change, self.calendar, self._translate) for change in first.changes]
         has_problem = status not in (ACCEPTED, PENDING) or (status == ACCEPTED and not rooms)
         shortage = self._room_shortages.get(index) if has_problem else None
+        reason = reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else ""
+        room_problem = self._describe_room_problem(index, first, rooms) if status != PENDING else ""
+        held = first.held_room if reason or room_problem else None
+        if held is not None:
+            cause = self._translate("imports.reasons.held", room=held.room, request=held.request, name=held.name)
+            if reason:
+                reason += f"; {cause}"
+            else:
+                room_problem += f"; {cause}"
         return RowResult(
             self._classify_row(first, latest, status),
             request.line,
@@ -177,14 +188,15 @@ class ImportReport:
             rooms,
             former_rooms,
             changes,
-            reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
+            reason,
             list(self._row_notes(first, latest, status)),
             other_times_in_words(shortage, self._translate, self.calendar),
             result,
             first.is_known and not first.former,
             self._booked_times(latest, result) if status == ACCEPTED else (),
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
-            self._describe_room_problem(index, first, rooms) if status != PENDING else "",
+            room_problem,
+            held.request if held else None,
         )
 
     def _status_and_booking(

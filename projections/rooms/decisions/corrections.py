@@ -25,6 +25,7 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
+from projections.rooms.decisions.blocking_requests import PendingRequests, suitable_rooms
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
 from projections.rooms.decisions.past_meetings import changed_past_day
@@ -178,7 +179,7 @@ class _Correction:
         if failed_steps := [
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
         ]:
-            raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps))
+            raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps, free_rooms))
         amendments = tuple(
             events.Amended.from_difference(section.key, section.stored.fit, section.fit)
             for section in requested_changes.sections.values()
@@ -463,7 +464,7 @@ class _Correction:
                 raise CorrectionRefused(commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_TAKEN, values))
         raise CorrectionRefused(commands.NOT_FREE, f"room {room} is not free: it is closed, or assigned twice")
 
-    def _no_room_refusal(self, failed_steps: Sequence[Step]) -> DetailedReason:
+    def _no_room_refusal(self, failed_steps: Sequence[Step], free_rooms: FreeRooms) -> DetailedReason:
         """Describe the first section without a room. If there are several, the value `sections` names them all."""
         step = failed_steps[0]
         requirements, old_room = (
@@ -477,12 +478,21 @@ class _Correction:
             f" instead of {room}" if room else "",
         )
         text = f"no other room{needs} is free{requirements.times_suffix} for {program}{instead_text}"
-        values = {
+        values: dict[str, Any] = {
             "program": program,
             "room": room,
             "hours": hour_texts(requirements.hours),
             "weeks": week_texts(requirements.weeks),
         }
+        rooms = suitable_rooms(self._catalog, step.section.key[0], requirements, is_lab=step.move.as_lab)
+        requests = PendingRequests(self._state, self._term, ignored=self.displaced_requests)
+        unplaced_times = NEVER
+        for move in step.result:  # the search has already taken rooms for the other meetings
+            if move.to is None:
+                unplaced_times |= move.times
+        if held := requests.find_held_room(rooms, free_rooms, unplaced_times, step.section.fit.times):
+            text += f"; room {held.room} is held for pending request {held.request}, {held.name}"
+            values |= held.to_reason_values()
         names = [
             truncate_reason(section_name(self._state, key))
             for key in dict.fromkeys(failed_step.section.key for failed_step in failed_steps)

@@ -18,6 +18,7 @@ from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.booking_changes import BookingChanges
 from projections.rooms.planning.dry_run import DryRun
+from projections.rooms.planning.held_rooms import add_held_rooms
 from projections.rooms.planning.import_options import ImportOptions as ImportOptions
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
@@ -144,6 +145,7 @@ class ImportPreview:
             if stored_row.result.status == rows[index].result.status:  # the log need not repeat a denial every night
                 rows[index] = stored_row
         self._add_room_details(rows, open_term, *room_counts)
+        add_held_rooms(dry_run, open_term, rows)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])

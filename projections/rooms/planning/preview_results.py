@@ -7,6 +7,7 @@ from datetime import date
 from typing import NamedTuple
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change, CorrectPlacements, Result
+from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
@@ -41,7 +42,11 @@ class UnpairedBooking(NamedTuple):
     "hand_bookings",
     "times",
     "other_lists",
-    later=[("effects", "exceptions", "is_room_unsuitable", "has_other_room"), ("small_room_seats", "is_over_capacity")],
+    later=[
+        ("effects", "exceptions", "is_room_unsuitable", "has_other_room"),
+        ("small_room_seats", "is_over_capacity"),
+        ("held_room",),
+    ],
 )
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
@@ -67,6 +72,7 @@ class PreviewRow(NamedTuple):
     has_other_room: Whether it names another room than its last import kept, while this import does not keep rooms.
     small_room_seats: The seats of the room that it names, if that room lacks nothing but seats.
     is_over_capacity: Whether it keeps that room anyway.
+    held_room: A room that it would get but for a pending request, if it gets none, or not the one that it names.
     """
 
     wish: ImportedRequest
@@ -97,6 +103,7 @@ class PreviewRow(NamedTuple):
     has_other_room: bool = False
     small_room_seats: int = 0
     is_over_capacity: bool = False
+    held_room: HeldRoom | None = None
 
     @property
     def request(self) -> ImportedRequest:

@@ -43,8 +43,8 @@ class ImportUndoResult(msgspec.Struct):
 async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     """Withdraw an import's new bookings, reverse its changes and reinstate the bookings that it released.
 
-    A booking that was changed since, or whose former room is taken, is left alone. Meetings that have ended since the
-    import stay as they were. After a 503, repeat the call.
+    A booking that was changed since, or whose former room is not free, is left alone. Meetings that have ended since
+    the import stay as they were. After a 503, repeat the call.
     """
     api, import_id = call.api, parameters.id
     try:

@@ -11,7 +11,7 @@ from es.log.snapshot import restore_copy
 from es.replication.fold import Fold
 from ops.services.imports.import_undo import plan_undo
 from ops.services.imports.term_for_import import read_import_history
-from ops.text.import_undo import kept_meetings_in_words
+from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.text.reasons import ROW_MISSING
 from ops.text.timeline import describe_lifecycle_steps
 from ops.text.translations import get_translations
@@ -195,6 +195,15 @@ def test_all_week_booking_is_reinstated_after_another_had_its_room():
     holders = history.room_occupants(history.terms[TERM], history.seq)
     assert [history.transaction_id(holder.row) for holder in holders] == ["office"]
     assert campus.book("late", hours=(), seats=60).status == "DENIED"
+
+
+@pytest.mark.parametrize(("language", "word"), [("en", "closed"), ("es", "cerrada")])
+def test_preview_does_not_call_a_closed_room_just_taken(campus, language, word):
+    with campus.acting_as(IMPORT):
+        release(campus, "algebra")
+    campus.correct(closes=("A2",), **on("2027-04-05"))
+    [change] = plan(campus).left_alone
+    assert word in import_change_in_words(change, get_translations(language))
 
 
 @pytest.mark.parametrize(

@@ -17,6 +17,7 @@ from nodes.rooms.wire.schema import Res
 from ops.services.correction_scope import InvalidCorrection
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
+from ops.text.refusals import held_room_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request, parse_displayed_seq
 from ops.web.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
@@ -25,7 +26,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import InvalidField
 from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
 from ops.web.rooms.views.links import MEETING_PATH, request_url, url_with_query
-from ops.web.rooms.views.localization import refusal_in_words
+from ops.web.rooms.views.localization import blocking_request, refusal_in_words
 from ops.web.rooms.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
@@ -38,6 +39,7 @@ from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.commands import NOT_FREE
+from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import is_weekly
@@ -68,7 +70,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
         # The booking form has one field for both. Until the upgrade is finished, only the title can change.
         is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
 
-        def render_form(errors: Mapping[str, str], problem: str = "") -> Response:
+        def render_form(errors: Mapping[str, str], problem: str = "", blocking: int | None = None) -> Response:
             return render_template(
                 request,
                 "rooms/edit_booking.html",
@@ -79,6 +81,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
                 is_named_by_title=is_named_by_title,
                 errors=errors,
                 problem=problem,
+                blocking=blocking,
                 seq=seq,
                 # Times from an offer's link are shown in the text field, with their error.
                 times_url="" if TIMES in edited else _time_form_url(selected_meeting(request, follower, lifecycle)),
@@ -111,8 +114,10 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
         if not isinstance(result, Res):
             return result
         if result.code == NOT_FREE and TIMES in edited:
-            return render_form({TIMES: translate("amend.no_room")})
-        return render_form({}, refusal_in_words(result, translate))
+            held_room = HeldRoom.from_reason(result.reason)
+            problem = "" if held_room is None else held_room_in_words(held_room, translate)
+            return render_form({TIMES: translate("amend.no_room")}, problem, held_room.request if held_room else None)
+        return render_form({}, refusal_in_words(result, translate), blocking_request(result))
 
     return [
         Route(f"/solicitudes/{{number:int}}/{name}", edit_booking, methods=["GET", "POST"])
