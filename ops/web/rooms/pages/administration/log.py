@@ -25,10 +25,10 @@ from ops.web.actions.commands import operator_principal
 from ops.web.actions.permissions import principal_for_faculty, principal_for_undo
 from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
+from ops.web.rooms.pages.administration.import_list import import_result_in_words
 from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.import_list import import_result_in_words
 from ops.web.rooms.views.localization import KINDS, event_in_words
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user

@@ -29,9 +29,9 @@ from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.import_list import import_rows_by_term
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.views.import_list import import_rows_by_term
 from ops.web.rooms.views.links import day_url
 from ops.web.rooms.views.localization import (
     import_error_in_words,
