@@ -18,7 +18,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.plan_types import Unassigned
 from projections.rooms.planning.preview_results import PreviewRow
-from projections.rooms.planning.row_changes import DETAILS, NEEDS, ROOMS, TIMES, FieldChange
+from projections.rooms.planning.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 
@@ -47,7 +47,10 @@ def change_in_words(change: FieldChange, calendar: TermCalendar | None, translat
         return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")
 
     label = translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
-    return ValueChange(field, label, describe_value(change.before), describe_value(change.after), change.is_conflict)
+    before, after = describe_value(change.before), describe_value(change.after)
+    if field == SECTIONS and sorted(change.before) == sorted(change.after) and change.before[1:]:
+        before = ", ".join(change.before)  # they were separate, and a slash would say that they share a class
+    return ValueChange(field, label, before, after, change.is_conflict)
 
 
 def allocations_in_words(

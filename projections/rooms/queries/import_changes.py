@@ -145,10 +145,14 @@ class _ImportReader:
                 self._undo_seqs.add(seq)
         self._sections_booked_since_import: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
+        self._hand_bookings: dict[int, Booking] = {}
+        """The bookings that were made by hand for denied rows, by the number of each denial."""
         for term in history.terms:
             for booking in history.bookings(term, [CONFIRMED], after=min(self.seqs, default=history.seq)):
                 if booking.number not in self.seqs and not booking.cancelled_seq:
                     self._sections_booked_since_import.update(_section_keys(booking))
+                    if (origin := booking.at(0).origin) and origin.replaces and not booking.timeline()[0].import_id:
+                        self._hand_bookings |= dict.fromkeys(origin.replaces, booking)
 
     def changes_of(self, booking: Booking) -> Iterator[ImportChange]:
         if booking.number in self.seqs:
@@ -228,6 +232,8 @@ class _ImportReader:
         history, ended_seq = self._history, booking.ended_seq
         if booking.state == DENIED and not booking.dismissed_seq:
             yield _build_change(UndoAction.DISMISS, booking)
+            if hand_booking := self._hand_bookings.get(booking.number):
+                yield _build_change(UndoAction.WITHDRAW, hand_booking, Obstacle.BOOKED_AGAIN)
         if booking.state not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
             return
         is_changed = ended_seq or self._is_changed_since_import(booking)

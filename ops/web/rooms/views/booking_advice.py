@@ -98,7 +98,11 @@ def may_undo_placement(history: RequestHistory, booking: Booking) -> bool:
     """Return whether a booking was made by hand for a denied section, and has not changed since."""
     last_step = booking.timeline()[-1]
     is_unchanged = booking.state == CONFIRMED and last_step.seq == booking.confirmed_seq
-    return is_unchanged and not last_step.import_id and denial_replaced_by(history, booking) is not None
+    if not is_unchanged or last_step.import_id:
+        return False
+    # A section whose denial was dismissed, as by the undo of its import, would not return to Today.
+    denial = denial_replaced_by(history, booking)
+    return denial is not None and not denial.dismissed_seq
 
 
 def describe_room_problems(
