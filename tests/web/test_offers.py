@@ -99,6 +99,18 @@ def test_undo_keeps_the_meetings_that_took_place(site, browse, term, import_list
     assert "Health" not in browse(f"/aulas?periodo={term}&fecha=2026-10-26").text("#schedule")
 
 
+def test_undo_of_the_import_names_the_offer_that_stays(browse, term, import_list, open_denial):
+    import_list()
+    booking = open_denial()
+    take_monday(booking)
+    page = browse("/periodos", language="en")
+    page.click(page.find_all(".imports", f"term {term}")[0].link("Undo"))
+    assert "Health" in page.find("tr", "left alone").text()
+    page.submit()
+    booking.reload()
+    assert not booking.count("#undo")  # it could not return the section to Today
+
+
 def test_denial_and_its_booking_lead_to_each_other(site, term, import_list, open_denial):
     import_list()
     first = open_denial()

@@ -111,6 +111,10 @@ def test_only_staff_and_owners_find_what_is_not_public(site, browse):
         assert page.goto(f"{page.url.partition('?')[0]}?periodo=Spring&q=secret").status == 404
 
 
+def test_class_of_another_term_names_its_term(browse):
+    assert search(browse("/hoy", language="en"), "draft")[0].startswith("Secret draft Spring ")
+
+
 def test_student_on_a_phone_sees_the_room_after_one_search_without_scrolling(visit):
     page = visit("/horario", language="en", width=390, signed_in=False)
     is_on_screen = "element => scrollY === 0 && element.getBoundingClientRect().bottom <= innerHeight / 2"

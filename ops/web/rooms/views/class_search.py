@@ -120,6 +120,8 @@ def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
         place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
         lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
     title = "" if booking.requirements.title == booking.name else booking.requirements.title
+    if booking.term.name != context.schedule.term:
+        title = " · ".join(filter(None, (title, booking.term.name)))
     return FoundClass(booking.full_name, title, _class_url(context, booking, day), lines, day)
 
 
