@@ -51,7 +51,7 @@ def site(tmp_path_factory):
             page.click(page.find("#meeting button", action))
             if page.count("[value=A-2]"):
                 page.check("[value=A-2]")
-                page.submit()
+            page.submit()
             page.submit()
         yield site
 
