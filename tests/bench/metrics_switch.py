@@ -27,7 +27,7 @@ SETTLE_S: Final = 1.5 * GATHER_S
 """After a change: what was under way, timings that wait to be written among it, is not counted for either."""
 
 WHAT_IS_MEASURED: Final = {
-    ServerMetrics: ("on_measured", "on_late", "on_expiry", "on_refusal", "on_registrar"),
+    ServerMetrics: ("on_measured", "on_late", "on_expiry", "on_refusal", "on_registrar", "on_direct_result"),
     ReplicaMetrics: ("observe_fsync", "on_answers", "on_role", "on_turn"),
     LatencyFileWriter: ("add",),
 }

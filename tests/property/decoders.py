@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 from es.codec import Batch, decode_batch, encode_batch, is_canonical
 from es.errors import RemoteProtocolError
 from es.log import signed_checkpoint
-from es.replication.messages import Message, Register, pack, unpack, unpack_register
+from es.replication.messages import Message, RebuildAnswer, Register, pack, unpack, unpack_register
 from nodes.replication import heartbeat_format as wire_beats
 from nodes.rooms import wire
 from nodes.rooms.server import worker_protocol as worker_jobs
@@ -138,6 +138,8 @@ def _beat_fault(frame: bytes, heartbeat: wire_beats.ServerHeartbeat | None) -> s
 def _message_fault(_frame: bytes, message: Message) -> str | None:
     if unpack(pack(message)) != message:
         return "a message does not round-trip"
+    if isinstance(message, RebuildAnswer):  # a server may have no register
+        return field_broken(tuple(field for field in message if field is not None))
     return field_broken(tuple(message))
 
 

@@ -14,7 +14,9 @@ from ops.web.api.reading.requests import RequestFilters, list_requests
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import CloseTerm
+from projections.rooms.directory.grants import TOKEN
 from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
+from tests.unit.rooms.directory.office import grant
 
 
 @pytest.fixture
@@ -29,7 +31,8 @@ def get(tmp_path, monkeypatch):
     api = ApiContext(config, tmp_path, LogFollower(config))
     for batch in campus.batches:
         api.history.apply(batch)
-    return lambda handler, parameters: asyncio.run(handler(Call(api, None, None), parameters))
+    token = grant("reader", "auditor:local", kind=TOKEN)
+    return lambda handler, parameters: asyncio.run(handler(Call(api, None, token), parameters))
 
 
 def test_rooms_of_a_closed_term_name_the_event_with_their_last_state(get):
