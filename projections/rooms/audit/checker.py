@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
 from copy import copy
-from dataclasses import dataclass, field
-from functools import lru_cache
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -18,8 +16,15 @@ from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
 from projections.rooms.audit import date_rules
+from projections.rooms.audit.checked_catalog import (
+    CheckedCatalog,
+    build_catalog_from_event,
+    find_changed_rooms,
+    with_current_names,
+)
 from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.checked_rules import CheckedRules, RuledEvent
+from projections.rooms.audit.checked_term import CheckedAllocation, CheckedTerm, is_open_to, slots_of, weeks_of
 from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
 from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, expected_log_facts, format_transaction
 from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
@@ -68,134 +73,6 @@ _DATE_KEEPING_VERSIONS = {"Reserved": 6, "Denied": 6, "Released": 2, "Corrected"
 """See `RoomsChecker._has_dated_events`."""
 
 _REQUEST_START = events.Reserved._fields.index("seats")
-
-
-class _CheckerCatalog(NamedTuple):
-    """The checker's own view of a catalog.
-
-    `order` lists the room ids in catalog order. `kinds` maps each individual room to `classroom` or `lab`, `parts` maps
-    each joined room (several rooms used as one) to its parts, and `owners` holds the ids of the faculties that each
-    room is reserved for.
-    """
-
-    order: list[str]
-    kinds: dict[str, str]
-    parts: dict[str, tuple[str, ...]]
-    labs: Set[str]
-    seats: dict[str, int]
-    labels: dict[str, Set[str]]
-    owners: dict[str, set[int]]
-
-
-@dataclass(slots=True)
-class _Allocation:
-    """A proposal or confirmed allocation.
-
-    `classrooms`, `labs` and `mobile` are the granted rooms; the `single_…` lists expand joined rooms into their parts.
-    `slots` holds the occupied five-minute slots of the week and `weeks` the weeks of the term; empty means all.
-    """
-
-    term: int
-    classrooms: tuple[str, ...]
-    labs: tuple[str, ...]
-    mobile: tuple[str, ...]
-    deadline_us: int
-    slots: frozenset[int] = frozenset()
-    weeks: frozenset[int] = frozenset()
-    request: tuple[Any, ...] = ()
-    """The stored fields of the requirements, as requested."""
-    granted: int = 0
-    single_classrooms: list[str] = field(default_factory=list)
-    single_labs: list[str] = field(default_factory=list)
-
-    def single_rooms(self) -> list[str]:
-        return self.single_classrooms + self.single_labs
-
-    def overlaps(self, other: _Allocation) -> bool:
-        """Return whether the two allocations overlap in time."""
-        in_different_weeks = self.weeks and other.weeks and not self.weeks & other.weeks
-        return not in_different_weeks and bool(self.slots & other.slots)
-
-    def booking(self) -> CheckedBooking:
-        request = Requirements.from_stored(self.request)
-        booking = CheckedBooking(request.hours, request.weeks, self.granted, {}, {*self.labs, *self.mobile}, request)
-        booking.rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), booking.times)
-        return booking
-
-    def rooms_by_kind(self) -> tuple[tuple[str, ...], ...]:
-        return self.classrooms, self.labs, self.mobile
-
-    def rename(self, names: Mapping[str, str]) -> None:
-        """Rename rooms, given a mapping from old to new names."""
-        self.classrooms, self.labs, self.mobile = (_with_current_names(rooms, names) for rooms in self.rooms_by_kind())
-        self.single_classrooms = list(_with_current_names(self.single_classrooms, names))
-        self.single_labs = list(_with_current_names(self.single_labs, names))
-
-
-class _Allocations(dict[Transaction, _Allocation]):
-    """Allocations by transaction.
-
-    `classrooms` and `labs` count the rooms allocated for the whole week; each part of a joined room counts separately.
-    """
-
-    classrooms = labs = 0
-
-    def put(self, transaction: Transaction, allocation: _Allocation) -> None:
-        if transaction in self:
-            self.take(transaction)
-        self[transaction] = allocation
-        if not allocation.slots:
-            self.classrooms += len(allocation.single_classrooms)
-            self.labs += len(allocation.single_labs)
-
-    def take(self, transaction: Transaction) -> _Allocation | None:
-        """Remove and return an allocation."""
-        allocation = self.pop(transaction, None)
-        if allocation is not None and not allocation.slots:
-            self.classrooms -= len(allocation.single_classrooms)
-            self.labs -= len(allocation.single_labs)
-        return allocation
-
-
-@dataclass(slots=True)
-class _Term:
-    name: str
-    number: int
-    rooms: _CheckerCatalog
-    free: set[str]
-    closed: set[str] = field(default_factory=set)
-    shared: dict[str, list[_Allocation]] = field(default_factory=dict)
-    """The allocations of each room that is shared by the hour."""
-    held: _Allocations = field(default_factory=_Allocations)
-    confirmed: _Allocations = field(default_factory=_Allocations)
-    ended: set[Transaction] = field(default_factory=set)
-    denied: set[Transaction] = field(default_factory=set)
-    reinstatable: dict[Transaction, tuple[_Allocation, CheckedBooking]] = field(default_factory=dict)
-    """What imports have released since the term's rooms or dates last changed."""
-    names: dict[str, str] = field(default_factory=dict)
-    """Current room names by former name."""
-    dated: DatedOccupancy | None = None
-    """Replaces `free`, `closed` and `shared` once the term has dates, a schedule or a correction in version 2."""
-    rules: CheckedRules | None = None
-
-    def active_allocations(self) -> list[_Allocation]:
-        return [*self.held.values(), *self.confirmed.values()]
-
-    def can_share(self, room: str, allocation: _Allocation) -> bool:
-        """Return whether a room that others use at some hours is free at the allocation's hours."""
-        return bool(allocation.slots and room in self.shared) and not any(map(allocation.overlaps, self.shared[room]))
-
-    def release_allocation_rooms(self, transaction: Transaction, allocation: _Allocation) -> None:
-        """Free an allocation's rooms. A room that is allocated by the hour is free when its last allocation ends."""
-        if self.dated is not None:
-            del self.dated.bookings[transaction]
-            return
-        for room in allocation.single_rooms():
-            other_allocations = [other for other in self.shared.pop(room, ()) if other is not allocation]
-            if other_allocations:
-                self.shared[room] = other_allocations
-            else:
-                self.free.add(room)
 
 
 class _ReceiptEvent(NamedTuple):
@@ -250,10 +127,10 @@ class RoomsChecker:
         self.violations: list[BrokenRule] = []
         self.seq = 0
         """The event that is being checked."""
-        self._catalogs: dict[str, _CheckerCatalog] = {}
-        self._terms: dict[int, _Term] = {}
+        self._catalogs: dict[str, CheckedCatalog] = {}
+        self._terms: dict[int, CheckedTerm] = {}
         self._term_names: set[str] = set()
-        self._term_by_transaction: dict[Transaction, _Term] = {}
+        self._term_by_transaction: dict[Transaction, CheckedTerm] = {}
         self._directory = CheckedDirectory(self._report_violation)
         self._receipts = receipts
         self._term_opened_seq = 0
@@ -322,7 +199,7 @@ class RoomsChecker:
         for transaction, booking in before.items():
             term.rules.check(event, transaction, booking, term.rooms.labels)
 
-    def _changed_transactions(self, record: Any, entry: LogEntry) -> tuple[_Term | None, list[Transaction]]:
+    def _changed_transactions(self, record: Any, entry: LogEntry) -> tuple[CheckedTerm | None, list[Transaction]]:
         if type(record) is events.Corrected:
             items = (*record.changes, *record.amendments)
             return self._terms[record.number], [(item[0], transaction_id_of(item[1])) for item in items]
@@ -332,7 +209,7 @@ class RoomsChecker:
         is_new = type(record) in (events.Reserved, events.Denied)
         return self._terms[record.term] if is_new else self._term_by_transaction[transaction], [transaction]
 
-    def _set_rules(self, term: _Term, record: events.TermRulesSet) -> None:
+    def _set_rules(self, term: CheckedTerm, record: events.TermRulesSet) -> None:
         self._has_rules = True
         term.rules = term.rules or CheckedRules(record, self._dated_occupancy(term), self._report_violation)
         term.rules.rules = record
@@ -345,7 +222,7 @@ class RoomsChecker:
             return
         match record:
             case events.CatalogAdopted():
-                self._catalogs[record.catalog_id] = _build_catalog_from_event(record)
+                self._catalogs[record.catalog_id] = build_catalog_from_event(record)
             case events.TermOpened():
                 self._open_term(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, record.term))
@@ -389,25 +266,25 @@ class RoomsChecker:
             return (
                 all(entry.actor == events.faculty_actor(item[0]) for item in items)
                 and not (record.closed or record.reopened or record.closures)
-                and all(_is_open_to(term, room, faculty_id) for faculty_id, room in arrivals)
+                and all(is_open_to(term, room, faculty_id) for faculty_id, room in arrivals)
             )
         return _may_cause(entry.actor, record)
 
-    def _check_dismissals(self, term: _Term, correction: events.Corrected) -> None:
+    def _check_dismissals(self, term: CheckedTerm, correction: events.Corrected) -> None:
         for faculty_id, request_id in correction.dismissed:
             if (transaction := (faculty_id, transaction_id_of(request_id))) not in term.denied:
                 self._report_violation(
                     "one-outcome", f"{format_transaction(transaction)} is dismissed but was not denied"
                 )
 
-    def _dated_occupancy(self, term: _Term) -> DatedOccupancy:
+    def _dated_occupancy(self, term: CheckedTerm) -> DatedOccupancy:
         if term.dated is None:
             term.dated = DatedOccupancy(term.rooms.parts, term.closed, self._report_violation)
             for transaction, allocation in (*term.held.items(), *term.confirmed.items()):
                 term.dated.add(transaction, allocation.booking())
         return term.dated
 
-    def _apply_dated_correction(self, term: _Term, correction: events.Corrected, *, is_operator: bool) -> None:
+    def _apply_dated_correction(self, term: CheckedTerm, correction: events.Corrected, *, is_operator: bool) -> None:
         occupancy = self._dated_occupancy(term)
         amended_transactions = (
             []
@@ -420,12 +297,12 @@ class RoomsChecker:
         for transaction in sorted(occupancy.correct(correction, term.rooms.order)):
             booking = occupancy.bookings[transaction]
             for room, times in booking.rooms.items() if transaction in rooms_before else ():
-                if times & ~rooms_before[transaction].get(room, 0) and not _is_open_to(term, room, transaction[0]):
+                if times & ~rooms_before[transaction].get(room, 0) and not is_open_to(term, room, transaction[0]):
                     self._report_violation(
                         "actor", f"{format_transaction(transaction)} extends its use of the reserved room {room}"
                     )
             as_labs = sorted(booking.as_labs)
-            allocation = _Allocation(
+            allocation = CheckedAllocation(
                 term.number,
                 tuple(room for room in booking.rooms if room not in as_labs),
                 tuple(room for room in as_labs if self._is_lab(term, room)),
@@ -441,7 +318,7 @@ class RoomsChecker:
             self._report_violation("one-outcome", f"term {event.term!r} is opened twice")
         self._term_names.add(event.term)
         self._term_opened_seq = self.seq
-        self._terms[event.number] = _Term(event.term, event.number, rooms, set(rooms.kinds))
+        self._terms[event.number] = CheckedTerm(event.term, event.number, rooms, set(rooms.kinds))
 
     def _replace_catalog(self, event: events.TermRelisted) -> None:
         term, rooms = self._terms[event.number], self._catalogs[event.catalog_id]
@@ -451,7 +328,7 @@ class RoomsChecker:
         term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
         term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
         term.free = rooms.kinds.keys() - term.closed
-        changed_rooms = _changed_rooms(old_catalog, rooms, names)
+        changed_rooms = find_changed_rooms(old_catalog, rooms, names)
         if term.dated is not None:
             term.dated.forget_released(changed_rooms)
             term.dated.replace_catalog(names, rooms.parts, rooms.kinds)
@@ -492,7 +369,7 @@ class RoomsChecker:
                     "one-outcome", f"{format_transaction(transaction)} is moved out of rooms that it does not have"
                 )
             as_labs = [rooms.get(room, room) for room in (*previous.labs, *previous.mobile)]
-            allocation = _Allocation(
+            allocation = CheckedAllocation(
                 term=previous.term,
                 classrooms=tuple(
                     new_name for room in previous.classrooms if (new_name := rooms.get(room, room)) is not None
@@ -520,7 +397,7 @@ class RoomsChecker:
             for change in correction.changes
         )
 
-    def _is_lab(self, term: _Term, room: str) -> bool:
+    def _is_lab(self, term: CheckedTerm, room: str) -> bool:
         return term.rooms.parts.get(room, (room,))[0] in term.rooms.labs
 
     def _close_term(self, closed_event: events.TermClosed, batch: Batch) -> None:
@@ -563,7 +440,7 @@ class RoomsChecker:
             self._check_rooms_conserved(term)
 
     def _check_dated_request(
-        self, term: _Term, transaction: Transaction, record: events.Reserved | events.Denied
+        self, term: CheckedTerm, transaction: Transaction, record: events.Reserved | events.Denied
     ) -> Requirements:
         """Check the dates and details of a request in version 6, and return its requirements."""
         self._has_dated_events, request = True, events.recorded_requirements_of(record) or ANY
@@ -581,7 +458,7 @@ class RoomsChecker:
         return request
 
     def _apply_release(
-        self, term: _Term, transaction: Transaction, released_event: events.Released, batch: Batch
+        self, term: CheckedTerm, transaction: Transaction, released_event: events.Released, batch: Batch
     ) -> None:
         if transaction not in term.confirmed:
             self._report_violation("one-outcome", f"{format_transaction(transaction)} is released but not confirmed")
@@ -598,7 +475,7 @@ class RoomsChecker:
         self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
 
     def _apply_reinstatement(
-        self, term: _Term, transaction: Transaction, record: events.Reinstated, batch: Batch
+        self, term: CheckedTerm, transaction: Transaction, record: events.Reinstated, batch: Batch
     ) -> None:
         if transaction not in term.reinstatable:
             self._report_violation(
@@ -612,7 +489,7 @@ class RoomsChecker:
 
     def _apply_reservation(
         self,
-        term: _Term,
+        term: CheckedTerm,
         transaction: Transaction,
         reserved_event: events.Reserved,
         request: tuple[Any, ...],
@@ -623,14 +500,14 @@ class RoomsChecker:
             raise IndexError(f"room index {min(positions)}")
         rooms = tuple(map(catalog.order.__getitem__, positions))
         labs_from, mobile_from = len(reserved_event.classrooms), len(positions) - len(reserved_event.mobile)
-        allocation = _Allocation(
+        allocation = CheckedAllocation(
             term.number,
             rooms[:labs_from],
             rooms[labs_from:mobile_from],
             rooms[mobile_from:],
             deadline_us,
-            _slots_of(reserved_event.hours),
-            _weeks_of(reserved_event.weeks),
+            slots_of(reserved_event.hours),
+            weeks_of(reserved_event.weeks),
             request,
             len(rooms),
         )
@@ -660,7 +537,7 @@ class RoomsChecker:
                     )
         term.held.put(transaction, allocation)
 
-    def _occupy_rooms(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
+    def _occupy_rooms(self, term: CheckedTerm, transaction: Transaction, allocation: CheckedAllocation) -> None:
         """Assign an allocation its rooms, which must be free. A joined room occupies each of its parts."""
         parts, labs, free_mask = term.rooms.parts, term.rooms.labs, term.free
         for rooms, single_rooms, as_labs in (
@@ -682,7 +559,7 @@ class RoomsChecker:
                 if allocation.slots:
                     term.shared.setdefault(room, []).append(allocation)
 
-    def _close_hold(self, term: _Term, transaction: Transaction, record: Any, batch: Batch) -> None:
+    def _close_hold(self, term: CheckedTerm, transaction: Transaction, record: Any, batch: Batch) -> None:
         allocation, kind = term.held.take(transaction), type(record)
         if allocation is None:
             self._report_violation(
@@ -706,12 +583,12 @@ class RoomsChecker:
                 batch, ReceiptMatchKey("Confirmed", transaction, allocation.rooms_by_kind()), term.names
             )
 
-    def _mark_ended(self, term: _Term, transaction: Transaction) -> None:
+    def _mark_ended(self, term: CheckedTerm, transaction: Transaction) -> None:
         if transaction in term.ended:
             self._report_violation("one-outcome", f"{format_transaction(transaction)} has a second final result")
         term.ended.add(transaction)
 
-    def _check_rooms_conserved(self, term: _Term) -> None:
+    def _check_rooms_conserved(self, term: CheckedTerm) -> None:
         if term.dated is not None:
             return  # it keeps no set of free rooms that could disagree with the allocations
         held_rooms, confirmed_rooms, labs = term.held, term.confirmed, len(term.rooms.labs)
@@ -756,81 +633,13 @@ class RoomsChecker:
             self._report_violation("receipt", f"{claim}, but the log has another hash")
         elif seen.epoch not in (None, event.epoch):
             self._report_violation("receipt", f"{claim}, but the log has another epoch")
-        elif _with_current_names(event.match_key.what, event.names) != _with_current_names(match_key.what, event.names):
+        elif with_current_names(event.match_key.what, event.names) != with_current_names(match_key.what, event.names):
             self._report_violation(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
             )
 
     def _report_violation(self, rule: str, message: str) -> None:
         self.violations.append(BrokenRule(self.seq, rule, message))
-
-
-@lru_cache(maxsize=4_096)
-def _slots_of(hours: tuple[int, ...]) -> frozenset[int]:
-    """Return the five-minute slots covered by `hours`, a flat sequence of (first slot, exclusive end slot) pairs."""
-    return frozenset(slot for start in range(0, len(hours), 2) for slot in range(hours[start], hours[start + 1]))
-
-
-@lru_cache(maxsize=4_096)
-def _weeks_of(weeks: int) -> frozenset[int]:
-    """Return the week numbers in a bit set."""
-    return frozenset(week for week in range(weeks.bit_length()) if weeks >> week & 1)
-
-
-def _with_current_names(rooms: Iterable[Any], names: Mapping[str, str]) -> tuple[Any, ...]:
-    """Replace former room names with current ones, recursing into nested tuples."""
-    return tuple(
-        _with_current_names(item, names) if isinstance(item, tuple) else names.get(item, item) for item in rooms
-    )
-
-
-def _build_catalog_from_event(event: events.CatalogAdopted) -> _CheckerCatalog:
-    """Build the checker's catalog from a CatalogAdopted event, resolving indexes into its string table (`words`)."""
-    order = [row[0] for row in event.rooms]
-    kinds, parts = {row[0]: row[1] for row in event.rooms}, {}
-    if event.words:
-        offered_rows = [row for position, row in enumerate(event.rooms) if position not in event.missing]
-        kinds = {row[0]: event.words[row[1]] for row in offered_rows if not row[5]}
-        parts = {row[0]: tuple(order[part] for part in row[5]) for row in offered_rows if row[5]}
-    labs = {room for room, kind in kinds.items() if kind == "lab"}
-    words = {
-        row[0]: {row[0], *_resolve_strings(event, (row[2], *(row[4] if event.words else ())))} for row in event.rooms
-    }
-    labels: dict[str, Set[str]] = {room: {normalize_name(word) for word in texts} for room, texts in words.items()}
-    owners: dict[str, set[int]] = {}
-    for faculty_id, _, positions in event.kept:
-        for position in positions:
-            owners.setdefault(order[position], set()).add(faculty_id)
-    return _CheckerCatalog(
-        order=order,
-        kinds=kinds,
-        parts=parts,
-        labs=labs,
-        seats={row[0]: row[3] for row in event.rooms},
-        labels=labels,
-        owners=owners,
-    )
-
-
-def _changed_rooms(old: _CheckerCatalog, new: _CheckerCatalog, names: Mapping[str, str]) -> set[str]:
-    """Return the old ids of the rooms that a new catalog lacks, or lists with another position, kind or parts."""
-    positions = {room: position for position, room in enumerate(new.order)}
-    changed_rooms = set()
-    for position, room in enumerate(old.order):
-        name = names.get(room, room)
-        definition = position, old.kinds.get(room), _with_current_names(old.parts.get(room, ()), names)
-        if definition != (positions.get(name), new.kinds.get(name), new.parts.get(name, ())):
-            changed_rooms.add(room)
-    return changed_rooms
-
-
-def _resolve_strings(event: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:
-    return [event.words[word] if event.words else word for word in texts]
-
-
-def _is_open_to(term: _Term, room: str, faculty_id: int) -> bool:
-    catalog = term.rooms
-    return all(faculty_id in catalog.owners.get(part, (faculty_id,)) for part in catalog.parts.get(room, (room,)))
 
 
 def _may_cause(actor: str, record: Any) -> bool:
