@@ -179,8 +179,8 @@ def calendar() -> None:
 def new(room: str | None, building: str | None, program: str | None, directory: Path) -> None:
     """Publish the meetings of ROOM, a building or a program, and print the feed's URL.
 
-    The URL needs no sign-in and is shown only once. The feed covers every open term that has dates, so a subscription
-    continues into the next term.
+    The URL needs no sign-in and is shown only once. The feed covers every open term that has dates and admits
+    faculties, so a subscription continues into the next term.
 
     \b
     Examples:
@@ -217,7 +217,8 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     if _proxy_url(config) is None and local_web_interface(config).https_host is None:
         click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
     if not terms:
-        echo("warning: the feed is empty until an open term has dates; see `aulario term dates`", err=True)
+        remedy = "see `aulario term dates` and `aulario term rules`"
+        echo(f"warning: the feed is empty until an open term has dates and admits faculties; {remedy}", err=True)
     warn_if_zone_is_unknown()
 
 

@@ -106,17 +106,19 @@ def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building:
 
 
 def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
-    """Return the sections of a room, building or program in all open terms that have dates."""
+    """Return the sections of a room, building or program in all terms that feeds show."""
     return tuple(select_sections(history, term, **{kind: name}) for term in terms_shown_in_feeds(history))
 
 
 def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
-    """Return the terms that feeds show: the open ones that have dates."""
-    return [
-        term_name
-        for term_name, term in history.terms.items()
-        if term.closed_seq is None and term.calendar_at(history.seq)
-    ]
+    """Return the terms that feeds show: the open ones that have dates, and are not being prepared."""
+    term_names = []
+    for name, term in history.terms.items():
+        rules = history.rules(name)
+        is_being_prepared = rules is not None and rules.is_being_prepared
+        if term.closed_seq is None and term.calendar_at(history.seq) and not is_being_prepared:
+            term_names.append(name)
+    return term_names
 
 
 def find_feed_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:

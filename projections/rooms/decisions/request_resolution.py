@@ -10,6 +10,7 @@ from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result
 from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.events import Reserved
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.write_model import WriteModel
@@ -66,7 +67,8 @@ def refuse_similar_program_name(state: WriteModel, command: Reserve) -> Result |
     known_ids = state.program_ids.get(command.faculty_id, {})
     if not known_ids or command.program in known_ids:
         return None
-    similar_name = next(iter(state.program_names[command.faculty_id].similar_names(command.program)), None)
+    similar_names = state.program_names[command.faculty_id].similar_names(command.program)
+    similar_name = next((name for name in similar_names if name != REQUESTS_PROGRAM), None)
     if similar_name is None:
         return None
     reason = truncate_reason(f"the existing program {similar_name} has a name similar to {command.program}")

@@ -45,6 +45,7 @@ from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
+from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
@@ -107,6 +108,9 @@ def decide_reserve(
         if outcome.now is not None and settings.today is not None:  # a correction has changed its rooms
             return without_past_rooms(decision, state, (command.faculty_id, request_id), settings.today(now_us))
         return decision
+    if command.program == REQUESTS_PROGRAM and not owner:
+        reason = f"the program (programa) {REQUESTS_PROGRAM} is reserved for requesters' bookings; choose another name"
+        return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     term = state.terms.get(command.term)
     if (refusal := _check_term_and_names(state, command, term, request_id)) is not None:
         return ReadResult(refusal)

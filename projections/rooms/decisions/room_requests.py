@@ -27,6 +27,7 @@ from projections.rooms.decisions.results import (
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import union
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -34,6 +35,7 @@ from projections.rooms.domain.term_rules import (
     BEGUN,
     DECLINED,
     FACULTIES,
+    NO_MEETINGS_LEFT,
     REQUESTER_ROLE,
     REQUESTS_A_DAY_MAX,
     REQUESTS_PROGRAM,
@@ -160,10 +162,15 @@ def _find_exceeded_limit(
 
 def _has_future_meeting(state: WriteModel, term: Term, key: TransactionKey, now: Moment) -> bool:
     outcome = state.find_outcome(*key)
-    if outcome is None or outcome.released_seq:
+    if outcome is None:
         return False
-    meetings = requested_meetings(outcome.fit, term.calendar).occurrences()
-    return any(minutes_until(meeting, now) > 0 for meeting in meetings)
+    meetings = requested_meetings(outcome.fit, term.calendar)
+    if outcome.released_seq:
+        # A release from a later day keeps the meetings before that day.
+        kept_placements = term.past[key].placements if key in term.past else ()
+        kept_times = union(placement.times for placement in kept_placements)
+        meetings = meetings._replace(stored=meetings.stored & kept_times)
+    return any(minutes_until(meeting, now) > 0 for meeting in meetings.occurrences())
 
 
 def review_answer(state: WriteModel, caller: Caller, now: Moment, command: Answer, decision: Decision) -> Decision:
@@ -183,9 +190,12 @@ def review_answer(state: WriteModel, caller: Caller, now: Moment, command: Answe
         if not is_name(command.reason):
             return ReadResult(bad_name_result(transaction_id, "reason", command.reason))
         return Accepted((rejection_event(hold, Rejection(DECLINED, command.reason)),), decision.answer)
+    requirements = events.recorded_requirements_of(hold.reserved) or ANY
+    meetings = requested_meetings(requirements, hold.term.calendar).occurrences()
+    if not meetings:  # the term's dates or breaks changed while the request was pending
+        return ReadResult(violation_result(transaction_id, RuleViolation(NO_MEETINGS_LEFT, {})))
     # An outage extends the deadline, possibly beyond the start of the first meeting.
-    meetings = requested_meetings(events.recorded_requirements_of(hold.reserved) or ANY, hold.term.calendar)
-    if any(minutes_until(meeting, now) <= 0 for meeting in meetings.occurrences()[:1]):
+    if minutes_until(meetings[0], now) <= 0:
         return Accepted((rejection_event(hold, Rejection(BEGUN)),), rejected_result(transaction_id))
     return decision
 

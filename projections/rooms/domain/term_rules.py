@@ -47,6 +47,7 @@ ROOM_NOT_REQUESTABLE: Final = "ROOM_NOT_REQUESTABLE"
 NOTICE_TOO_SHORT: Final = "NOTICE_TOO_SHORT"
 TOO_MANY_PENDING: Final = "TOO_MANY_PENDING"
 TOO_MANY_TODAY: Final = "TOO_MANY_TODAY"
+NO_MEETINGS_LEFT: Final = "NO_MEETINGS_LEFT"
 
 VIOLATION_TEXTS: Final = {
     TERM_NOT_OPEN: "the term is open only to {open_to} (rule open-to); ask an operator",
@@ -59,6 +60,7 @@ VIOLATION_TEXTS: Final = {
         "withdraw or cancel one, or wait for an answer"
     ),
     TOO_MANY_TODAY: "limit of {limit} requests a day reached; try again tomorrow",
+    NO_MEETINGS_LEFT: "all meetings of the request now fall in a break or outside the term; reject it with that reason",
 }
 
 DECLINED: Final = "declined"

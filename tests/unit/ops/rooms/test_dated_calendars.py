@@ -14,6 +14,7 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.rooms.test_calendars import displayed_meetings, events_of
+from tests.unit.rooms import ruled_campus
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
 
@@ -131,3 +132,13 @@ def test_calendar_of_a_joined_room_has_the_meetings_in_it_and_in_its_parts(monke
     campus.book("small", hours=parse_meeting_times(["TU 08:00-10:00"]), seats=20)
     assert find_feed_subject(RequestHistory.of(campus.batches), "room", "a1+a2", [TERM]) == "A1+A2"
     assert {event["LOCATION"] for event in feed(campus, "A1+A2").values()} == {"A1\\, A2", "A1"}
+
+
+def test_a_feed_omits_a_term_while_it_is_being_prepared():
+    campus = ruled_campus.RuledCampus(open_to="operators")
+    assert (
+        campus.book("exam", ruled_campus.on(ruled_campus.NEXT_WEEK), ruled_campus.REGISTRAR, "A1").status == "ACCEPTED"
+    )
+    assert not feed(campus, "A1")
+    campus.set_rules(open_to="faculties")
+    assert len(feed(campus, "A1")) == 1

@@ -126,6 +126,43 @@ def test_pending_requests_and_future_bookings_without_approval_share_one_limit(c
     assert isinstance(campus.ask("fourth", room="A2"), Proposal)
 
 
+def test_a_released_booking_counts_towards_the_limit_while_it_keeps_a_future_meeting(campus):
+    campus.set_rules(pending_max=1)
+    campus.ask("cancelled", room="S1")
+    assert campus.release("cancelled", EVA).code == "RELEASED"
+    assert campus.ask("kept", room="S1").status == "ACCEPTED"
+    assert campus.release("kept", EVA, first="2031-03-20").code == "RELEASED"
+    assert campus.ask("talk", SERIES).reason.code == "TOO_MANY_PENDING"
+    campus.set_log_time("2031-03-19 12:00")
+    assert isinstance(campus.ask("talk", SERIES), Proposal)
+
+
+@pytest.mark.parametrize("term", [TERM, "without rules"])
+@pytest.mark.parametrize("by_name", [False, True])
+def test_only_requesters_use_the_reserved_program_name(campus, term, by_name):
+    campus.book("class", SERIES)
+    request = Reserve("other", 1, "Science", 1, REQUESTS_PROGRAM, term, 1, 0, by_name=by_name)
+    for sender in (None, COORDINATOR, REGISTRAR):
+        result = campus.do(request._replace(attribution=sender))
+        assert (result.code, "is reserved" in result.reason) == ("BAD_FIELD", True)
+
+
+def test_the_reserved_program_name_is_not_suggested(campus):
+    campus.ask("talk")
+    request = Reserve("class", 1, "Science", 0, "(Requests)", TERM, 1, 0, fit=SERIES, by_name=True, checks=True)
+    assert isinstance(campus.do(request), Proposal)
+
+
+def test_a_series_whose_meetings_all_fall_into_a_new_break_cannot_be_approved(campus):
+    campus.ask("talk", SERIES._replace(first="2031-03-17", last="2031-03-30"))
+    campus.do(SetTermDates("break", TERM, OPERATOR, pauses=(("2031-03-17", "2031-03-30", "Easter"),)))
+    for sender in (COORDINATOR, REGISTRAR):
+        assert campus.answer("talk", by=sender).reason.code == "NO_MEETINGS_LEFT"
+    assert campus.booking("talk").is_pending_request
+    campus.do(SetTermDates("no break", TERM, OPERATOR, drops=("2031-03-17",)))
+    assert campus.answer("talk").status == "ACCEPTED"
+
+
 def test_withdrawn_requests_count_towards_the_daily_limit(campus):
     for number in range(REQUESTS_A_DAY_MAX):
         assert isinstance(campus.ask(f"r{number}"), Proposal)
