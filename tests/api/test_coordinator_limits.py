@@ -83,6 +83,7 @@ FOR_OPERATORS = {
     "set rules": Attempt(
         "POST", "/periodos/reglas?periodo={term}", "open_to=everyone&notice_hours=1&answer_days=2&pending_max=3"
     ),
+    "open the next term": Attempt("POST", "/periodos/nuevo", "periodo={term}-next&origen={term}"),
     "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),
     "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}"),
 }
