@@ -31,6 +31,7 @@ class RequestImport:
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `unknown_faculties` counts how often each unknown faculty is named.
     `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
+    `clashes` has the transaction ids of those combinable requests whose sections seem to be double-booked instead.
     `room_choices` maps transaction ids to the term's rooms that the rows name. If a section's rows name different
     ones, `read_by_room` reads the file again with a request for each room. `unknown_rooms` has the named rooms that
     the term lacks, and `keeps_rooms` says whether the sections are to keep their named rooms.
@@ -52,6 +53,7 @@ class RequestImport:
     read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     keeps_rooms: bool = False
+    clashes: frozenset[str] = frozenset()
 
     @property
     def has_hours(self) -> bool:
@@ -62,6 +64,10 @@ class RequestImport:
     def named_room_count(self) -> int:
         """The number of requests whose rows name a room that the term has."""
         return sum(request.transaction_id in self.room_choices for request in self.requests)
+
+    def combinable_groups(self, *, clashing: bool) -> list[CrossListing]:
+        """Return the combinable groups that seem to be double-booked, or the others."""
+        return [group for group in self.combinable if (group.request.transaction_id in self.clashes) == clashing]
 
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.

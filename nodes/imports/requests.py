@@ -11,7 +11,7 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from nodes.imports.advice import with_checked_sheet_advice
-from nodes.imports.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups
+from nodes.imports.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups, is_clash
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.overlapping_rows import merge_overlaps
 from nodes.imports.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
@@ -142,7 +142,7 @@ def _read_source(
     if not has_hours or not options.cross_listing:
         return result
     groups = find_cross_listed_groups(table, sections, options.details, room_finder)
-    return _apply_cross_listings(result, groups, sections, builder, options.details.cross_listed)
+    return _apply_cross_listings(result, groups, sections, builder, options.details)
 
 
 class _Record(NamedTuple):
@@ -278,21 +278,25 @@ def _apply_cross_listings(
     groups: Sequence[SectionGroup],
     sections: Sequence[ImportedSection],
     builder: RequestBuilder,
-    already_combined: frozenset[str],
+    term: TermDetails,
 ) -> RequestImport:
     """Offer to combine each group, and combine those whose sections already share a request in the term."""
     combinable, combined, room_choices = [], [], dict(result.room_choices)
+    clashes = set()
     for group in groups:
         members = [result.requests[index] for index in group.members]
         students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
         request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
-        if listed_section_names(request.program, request.fit) & already_combined:
+        if listed_section_names(request.program, request.fit) & term.cross_listed:
             combined.append(combinable[-1])
+        elif is_clash(group, members, request, term.catalog):
+            clashes.add(request.transaction_id)
         if rooms:
             room_choices[request.transaction_id] = rooms
-    return replace(result, combinable=combinable, room_choices=room_choices).with_combined_sections(combined)
+    result = replace(result, combinable=combinable, clashes=frozenset(clashes), room_choices=room_choices)
+    return result.with_combined_sections(combined)
 
 
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:

@@ -191,6 +191,7 @@ def test_freed_room_is_offered_in_the_afternoon_although_it_was_taken_that_morni
     page = browse(f"/hoy?periodo={term}", language="en")
     assert f"{term}-2 is free now" in page.text("#decide")
     page.click("Find a room")
+    assert page.text("#offer-1") == f"{term}-2 is free now."
     page.click(f"Book {term}-2")
     page.submit()
     assert meetings(page)[0] == f"October 21 10:00–12:00 {term}-2"

@@ -91,6 +91,24 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert "Undo sent" in page.find(".imports", f"term {term}").text()
 
 
+def test_double_booked_sections_are_combined_only_on_request(browse, term, check_look):
+    room = f"A{term[1:]}-2"
+    rows = f"1,Art,Tu 10-12,{room},90,Klee\n1,Law,Tu 10-12,{room},35,Ulpian\n"
+    page = browse(f"/pedir/lista?periodo={term}", language="en")
+    page.upload("#archivo", Upload("clash.csv", f"Faculty,Course,Hours,Room,Enrolled,Instructor\n{rows}".encode()))
+    page.submit()
+    choices_url = f"{page.url}?elegir=1"
+    clashes = page.texts("#clashes li")
+    check_look(page, "double-booked")
+    page.submit()
+    assert "Book 2 sections" in page.text("main")
+    assert clashes == ["Art (90) + Law (35): 125 students"]
+    page.goto(choices_url)
+    page.check("Combine these sections anyway")
+    page.submit()
+    assert "Art (90) + Law (35)" in page.text("#cross-listed")
+
+
 def test_one_cancel_button_asks_for_the_scope(course):
     assert len(course.links("Cancel") + course.buttons("Cancel")) == 1
     course.click("Cancel…")

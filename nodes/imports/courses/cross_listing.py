@@ -17,7 +17,7 @@ from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.sections import ImportedSection, is_room_name
 from nodes.imports.files.tables import Row
 from nodes.imports.list_options import TermDetails
-from nodes.imports.request_rows import ParsedRequestRow
+from nodes.imports.request_rows import INSTRUCTOR, ParsedRequestRow
 from nodes.imports.tables.cells import is_placeholder, means_no, word_set, words_in
 from nodes.imports.tables.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
 from nodes.imports.tables.table_detection import DetectedTable
@@ -38,11 +38,13 @@ _FACTS: Final = word_set(f"{SEATS_WORDS} {LABELS_WORDS} date data fecha dia hora
 class SectionGroup(NamedTuple):
     """Cross-listed sections, as indexes with the one that names the request first.
 
-    `capacity` is that of the room that they share in the file, or 0 if it is unknown.
+    `capacity` is that of the room that they share in the file, or 0 if it is unknown. `is_declared` says whether
+    a column of cross-listings links them all.
     """
 
     members: Sequence[int]
     capacity: int
+    is_declared: bool
 
 
 def find_cross_listed_groups(
@@ -59,7 +61,9 @@ def find_cross_listed_groups(
         by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
     groups = []
     for indexes in by_times.values():
-        for linked in _connected_groups(clues.cross_listed_pairs(indexes)):
+        declared_pairs = list(clues.declared_pairs(indexes))
+        declared_group = {index: group[0] for group in _connected_groups(declared_pairs) for index in group}
+        for linked in _connected_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
             # Sorted by name, so that reordering the file does not change the request.
             linked.sort(key=lambda index: _section_name(sections[index]))
             for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
@@ -67,7 +71,8 @@ def find_cross_listed_groups(
                 if len({_section_name(sections[index]) for index in members}) > 1:
                     common_rooms = set.intersection(*(clues.rooms[index] for index in members))
                     capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
-                    groups.append(SectionGroup(members, capacity))
+                    is_declared = len({declared_group.get(index, index) for index in members}) == 1
+                    groups.append(SectionGroup(members, capacity, is_declared))
     return sorted(groups, key=lambda group: min(group.members))
 
 
@@ -149,15 +154,9 @@ class _CrossListingClues:
             for section in sections
         ]
 
-    def cross_listed_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
-        """Yield the cross-listed pairs among sections that have the same meeting times."""
-        first_index: dict[tuple[str, object], int] = {}
-        for index in indexes:
-            for shared in (
-                *(("room", room) for room in self.rooms[index]),
-                *(("code", cell) for cell in self.cells[index]),
-            ):
-                yield index, first_index.setdefault(shared, index)
+    def declared_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
+        """Yield the pairs that a column of cross-listings links, among sections that have the same meeting times."""
+        yield from _pairs_that_share(self.cells, indexes)
         by_word = defaultdict[str, list[tuple[int, str]]](list)
         for index in indexes:
             for cell in self.cells[index]:
@@ -179,6 +178,14 @@ class _CrossListingClues:
             for other in members:
                 for name in filter(None, (_section_name(self._sections[other]), self._sections[other].crn)):
                     yield from ((index, other) for index, _ in cells_containing(_match_key(name)))
+
+
+def _pairs_that_share(values: Sequence[Iterable[object]], indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
+    """Pair each of `indexes` with the first one that has one of its values."""
+    first_index: dict[object, int] = {}
+    for index in indexes:
+        for value in values[index]:
+            yield index, first_index.setdefault(value, index)
 
 
 def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
@@ -222,6 +229,17 @@ def build_combined_request(
         stated=frozenset(name for member in members for name in member.stated or ()),
         members=tuple(names.values()),
     )
+
+
+def is_clash(
+    group: SectionGroup, members: Sequence[ImportedRequest], combined: ImportedRequest, catalog: Catalog | None
+) -> bool:
+    """Return whether sections seem to be double-booked: only their room links them, and it cannot hold them all."""
+    instructors = {dict((member.fit or ANY).details).get(INSTRUCTOR) for member in members}
+    if group.is_declared or catalog is None or (len(instructors) == 1 and all(instructors)):
+        return False
+    capacity = group.capacity or max((room.seats for room in catalog.rooms), default=0)
+    return 0 < capacity < (combined.fit or ANY).seats
 
 
 def _with_all_dates(all_requirements: Sequence[Requirements]) -> Requirements:

@@ -61,9 +61,9 @@ class ImportJob:
     - `preview`: the latest finished preview; None if no local log is readable
     - `version`: the number of previews started, with which a form names the preview that the user saw
     - `planning`: set while a preview is being computed
-    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`) or to keep its
-      rooms (`keeps_rooms`)
-    - `awaits_choices`: whether the user has yet to make these two choices, which precede the first preview
+    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`), also those
+      that seem to be double-booked (`combines_clashes`), or to keep its rooms (`keeps_rooms`)
+    - `awaits_choices`: whether the user has yet to make these choices, which precede the first preview
     - `differences`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
     - `refusal`: why the servers refused the changes of an earlier preview
@@ -83,6 +83,7 @@ class ImportJob:
     planning: PlanningProgress | None = None
     file_as_read: RequestImport | None = None
     combines: bool = False
+    combines_clashes: bool = False
     keeps_rooms: bool = False
     awaits_choices: bool = False
     context: ListContext = field(default_factory=ListContext)
@@ -118,11 +119,14 @@ class ImportJob:
         return bool(parsed_file.named_room_count or parsed_file.combinable)
 
     def apply_file_choices(self) -> None:
-        """Apply `combines` and `keeps_rooms` to the file as it was read. Refresh the preview afterwards."""
+        """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
         parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
-        if self.combines:
-            parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
-        self.parsed_file = parsed_file.with_named_rooms() if self.keeps_rooms else parsed_file
+        if self.keeps_rooms:
+            parsed_file = parsed_file.with_named_rooms()
+        groups = parsed_file.combinable_groups(clashing=False) if self.combines else []
+        if self.combines_clashes:
+            groups += parsed_file.combinable_groups(clashing=True)
+        self.parsed_file = parsed_file.with_combined_sections(groups)
         # The rows have other indexes now.
         self.options = self.options._replace(overruled=frozenset(), over_capacity=frozenset())
 

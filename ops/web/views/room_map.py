@@ -302,7 +302,7 @@ class RoomMapBuilder:
 class LabeledRoom(NamedTuple):
     """A room ready for rendering.
 
-    `title` is its translated tooltip, such as `B01-C01, salón, ocupada, Física, Ciencias, 40 puestos, proyector`. `has`
+    `title` is its translated tooltip, such as `B01-C01, aula, ocupada, Física, Ciencias, 40 puestos, proyector`. `has`
     repeats the part about capacity and features.
     """
 

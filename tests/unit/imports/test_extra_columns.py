@@ -199,6 +199,24 @@ def test_named_rooms_are_preferred_on_request(rooms, titles, cells, expected):
     assert ids(kept) == ids(imported)
 
 
+@pytest.mark.parametrize(
+    ("art", "law", "is_clash"),
+    [
+        ("102,30,Klee,", "102,21,Ulpian,", True),
+        ("102,30,,", "102,21,,", True),
+        ("999,150,Klee,", "999,51,Ulpian,", True),
+        ("102,30,Klee,", "102,20,Ulpian,", False),
+        ("102,30,Klee,", "102,21,Klee,", False),
+        ("102,30,Klee,Law", "102,21,Ulpian,", False),
+    ],
+)
+def test_sections_clash_if_only_a_room_that_is_too_small_links_them(art, law, is_clash):
+    header = "Course,Hours,Bldg,Room,Enrolled,Instructor,XListings"
+    imported = read(header, f"Art,Mo 8-10,NORTH,{art}", f"Law,Mo 8-10,NORTH,{law}")
+    assert len(imported.combinable) == 1
+    assert imported.combinable_groups(clashing=is_clash) == imported.combinable
+
+
 def test_named_rooms_are_kept_whether_sections_are_combined_before_or_after():
     imported = read("Course,Hours,Bldg,Room", "Art,Mo 8-10,NORTH,102", "Law,Mo 8-10,NORTH,102")
     before = imported.with_combined_sections(imported.combinable).with_named_rooms()

@@ -252,6 +252,18 @@ def test_import_archive_keeps_a_duration_and_reads_files_stored_without_one(tmp_
     assert store.load(key)[1] == (b"a", ReadOptions(1, sheets=[], apart=True))
 
 
+@pytest.mark.parametrize("import_id", ["", "5f0c2a9e"])
+def test_stored_list_opens_with_and_without_its_import_id(tmp_path, import_id):
+    folder, key = tmp_path / "web" / "lists", "ab" * 16
+    folder.mkdir(parents=True)
+    (folder / key).write_bytes(b'["1", "fall.csv", [1], [1, null, [], null, false]]\nCourse\nArt\n')
+    if import_id:
+        (folder / f"{key}.import").write_text(import_id)
+    [listed] = FileStore(tmp_path).list_files()
+    assert (listed.name, listed.import_id) == ("fall.csv", import_id)
+    assert FileStore(tmp_path).load(key) == (listed, (b"Course\nArt\n", ReadOptions(1, sheets=[])))
+
+
 def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     monkeypatch.setattr(import_archive, "FILES_PER_TERM_MAX", 2)
     monkeypatch.setattr(import_archive, "FILES_MAX", 3)

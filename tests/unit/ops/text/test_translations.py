@@ -45,3 +45,8 @@ def test_every_import_remark_is_translated(language: str) -> None:
 @pytest.mark.parametrize("table", ["rooms.states", "rooms.legend", "log.became"])
 def test_every_room_state_is_translated(language: str, table: str) -> None:
     assert get_translations(language).table(table).keys() >= set(STATES)
+
+
+def test_spanish_pages_have_one_word_for_a_room() -> None:
+    texts = resources.files("ops").joinpath("data/web.es.toml").read_text(encoding="utf-8")
+    assert re.findall(r"\bsal(?:ón|ones)\b", texts, re.IGNORECASE) == []

@@ -155,7 +155,7 @@ class ImportView:
             yield translate("imports.kept_rooms", count=kept)
         elif parsed_file.named_room_count:
             yield translate("imports.ignored_rooms")
-        if parsed_file.combinable:
+        if parsed_file.combinable_groups(clashing=False):
             yield translate("cross_listed.separate")
 
     def _row_groups(self) -> dict[str, RowGroup]:

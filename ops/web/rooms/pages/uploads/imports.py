@@ -222,8 +222,17 @@ class _ImportPages:
             )
         if job.awaits_choices or ("elegir" in request.query_params and job.has_file_choices and not job.submission):
             file = job.file_as_read or job.parsed_file
-            classes = [cross_listing_in_words(group, translations_for(request)) for group in file.combinable]
-            return render_template(request, "rooms/import_choices.html", job=job, file=file, classes=classes)
+            # A clash on one of a section's days shows only once the sections are divided by room.
+            by_room = await run_in_threadpool(file.with_named_rooms) if job.awaits_choices or job.keeps_rooms else file
+            in_words = partial(cross_listing_in_words, translate=translations_for(request))
+            return render_template(
+                request,
+                "rooms/import_choices.html",
+                job=job,
+                file=file,
+                classes=list(map(in_words, file.combinable_groups(clashing=False))),
+                clashes=list(map(in_words, by_room.combinable_groups(clashing=True))),
+            )
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
         if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
@@ -351,9 +360,10 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
         releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
         job.options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
     elif "elegidas" in fields or "juntos" in fields or "aulas" in fields:
-        # A browser omits an empty checkbox, so `elegidas` says that the form had both.
+        # A browser omits an empty checkbox, so `elegidas` says that the form had them all.
         if "elegidas" in fields or "juntos" in fields:
             job.combines = fields.get("juntos") == "1"
+            job.combines_clashes = "choques" in fields if "elegidas" in fields else job.combines
         if "elegidas" in fields or "aulas" in fields:
             job.keeps_rooms = fields.get("aulas") == "conservar"
         job.apply_file_choices()

@@ -85,6 +85,15 @@ def test_request_page_explain_and_api_name_the_people(campus, site):
     assert [request.get("person") for request in site.api("/requests")["requests"]] == [None, "sis"]
 
 
+def test_history_has_no_nested_brackets(tmp_path):
+    campus = AttributedCampus()
+    with campus.acting_as(ROOT):
+        campus.book("algebra", seats=15)
+    [explanation] = _find_and_explain(campus.history(), "algebra", today()).explained
+    text = Site(campus, tmp_path).text(f"/solicitudes/{explanation.lifecycle.number}")
+    assert ", by <root> (command line)." in text
+
+
 def test_export_adds_the_attribution_and_keeps_the_actor(campus):
     exporter, row_exporter = EventExporter(), EventExporter()
     exported = [event for batch in campus.batches for event in exporter.export_batch(batch)]
