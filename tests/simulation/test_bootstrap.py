@@ -96,6 +96,7 @@ def join_again(seed):
     return kept
 
 
+@pytest.mark.slow
 def test_joining_again_never_starts_a_second_history():
     outcomes = Counter()
     for seed in SEEDS:

@@ -17,6 +17,7 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.replication.datadir import create_data_directories, open_log, register_path
 
 
+@pytest.mark.slow
 def test_engine_log_has_no_register_file_and_opens_only_with_its_engine(tmp_path: Path) -> None:
     config_without_engine = single_host_config(tmp_path, cluster_id="c")
     config, server = (

@@ -84,6 +84,7 @@ def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
     return files
 
 
+@pytest.mark.slow
 def test_snapshot_is_written_by_a_subprocess_after_enough_new_events(config: ClusterConfig, log: LmdbLog) -> None:
     snapshots = snapshots_of(config)
     snapshots.on_turn(SNAPSHOT_EVENTS - 1)
@@ -103,6 +104,7 @@ def test_snapshot_is_written_by_a_subprocess_after_enough_new_events(config: Clu
     assert process.returncode is not None
 
 
+@pytest.mark.slow
 def test_snapshot_is_written_at_once_after_a_key_rotation(config: ClusterConfig, log: LmdbLog) -> None:
     keys = SigningKeys(config.keys, "a")
     snapshots = SnapshotManager(config, config.server("a"), APPLICATION, keys)
@@ -181,6 +183,7 @@ class ForgetfulLedger(Ledger):
         self.total = plain[0]
 
 
+@pytest.mark.slow
 def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: ClusterConfig) -> None:
     files, state = SnapshotFiles(config.server("a").data, ()), Fold([ForgetfulLedger()])
     job = pickle.dumps(SnapshotJob(files, [state], None, os.getpid()))

@@ -256,6 +256,7 @@ def test_closing_half_of_a_combined_room_collides_with_its_booking_in_another_te
     ]
 
 
+@pytest.mark.slow
 def test_collision_is_a_warning_and_the_log_still_verifies(older_campus, tmp_path):
     older_campus.book("first")
     older_campus.book("second", "short")

@@ -29,6 +29,7 @@ def state_in(term: Term | None, position: int) -> str:
     return TAKEN if term.confirmed >> position & 1 else FREE
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
 def test_room_status_at_any_event_equals_a_replay(steps: list[Any]) -> None:

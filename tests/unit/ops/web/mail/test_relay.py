@@ -105,6 +105,7 @@ def test_nothing_is_sent_unencrypted_to_a_relay_without_starttls(send):
     assert server.attempts == []
 
 
+@pytest.mark.slow
 def test_refusals_and_lost_connections_fail_the_command(send):
     with mail_server() as server:
         server.recipient_replies[ANA] += "451 Later", "550 No such user"
