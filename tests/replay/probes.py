@@ -19,6 +19,7 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.events import is_operator
 from projections.rooms.history.store import RESULTS
 from projections.rooms.machine import RoomsMachine
@@ -153,7 +154,10 @@ def _term_probes(history, term):
 
 def _quota_probes(history, open_terms, random):
     """Send a request with a quota at exactly its usage, which refuses it, and one higher, which does not."""
-    program = faculty_id, program_id = random.choice(list(history.programs))
+    programs_of_faculties = [key for key, name in history.programs.items() if name != REQUESTS_PROGRAM]
+    if not programs_of_faculties:
+        return
+    program = faculty_id, program_id = random.choice(programs_of_faculties)
     term = random.choice(open_terms)
 
     def usage(programs):
