@@ -53,7 +53,7 @@ class PlannedAnswer(NamedTuple):
 
 
 class AnswerResult(NamedTuple):
-    """What became of a request, which an earlier answer may have decided, and the last reply."""
+    """The outcome of a request, which an earlier answer may have decided, and the last reply."""
 
     planned: PlannedAnswer
     outcome: str

@@ -103,7 +103,7 @@ class CheckedTerm:
     ended: set[Transaction] = field(default_factory=set)
     denied: set[Transaction] = field(default_factory=set)
     reinstatable: dict[Transaction, tuple[CheckedAllocation, CheckedBooking]] = field(default_factory=dict)
-    """What imports have released since the term's rooms or dates last changed."""
+    """The bookings that imports have released since the term's rooms or dates last changed."""
     names: dict[str, str] = field(default_factory=dict)
     """Current room names by former name."""
     dated: DatedOccupancy | None = None

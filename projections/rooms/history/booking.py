@@ -271,7 +271,7 @@ class Booking:
 
 
 class Step(NamedTuple):
-    """What an event did to a booking. If `before` is several events older, this is their net change."""
+    """The effect of an event on a booking. If `before` is several events older, this is their net change."""
 
     before: Booking
     after: Booking
@@ -310,7 +310,7 @@ class Step(NamedTuple):
 
     @property
     def role(self) -> str | None:
-        """The role of whoever caused the event. Only terms with rules record it."""
+        """The role of the event's author. Only terms with rules record it."""
         return self.after.history.rule_records.role_at(self.seq)
 
     @property

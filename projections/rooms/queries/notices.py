@@ -34,7 +34,7 @@ _CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermC
 
 
 class Notice(NamedTuple):
-    """What happened to one booking. `change` is the net change, and `causes` are the steps that others took."""
+    """The news about one booking. `change` is the net change, and `causes` are the steps that others took."""
 
     kind: str
     change: Step

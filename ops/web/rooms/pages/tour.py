@@ -1,4 +1,4 @@
-"""What the start page suggests to try while `aulario tour` runs."""
+"""The suggestions on the start page while `aulario tour` runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a term's rules let a user book, so that pages offer only that. The primary enforces the rules."""
+"""The bookings that a term's rules allow a user, so that pages offer only those. The primary enforces the rules."""
 
 from __future__ import annotations
 

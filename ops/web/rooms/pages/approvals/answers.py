@@ -43,7 +43,7 @@ RESULTS_KEPT: Final = 200
 
 
 class ResultLine(NamedTuple):
-    """What became of one answer. `is_problem` is set unless it did what the user asked for."""
+    """The result of one answer. `is_problem` is set unless it did what the user asked for."""
 
     request: int
     name: str

@@ -57,7 +57,7 @@ LINKED_ROOMS_MAX: Final = 2
 
 
 class HistoryEntry(NamedTuple):
-    """What one event did to a booking. `notes` say who caused it and why, unless the sentences do."""
+    """The effect of one event on a booking. `notes` say who caused it and why, unless the sentences do."""
 
     seq: int
     ts_us: int

@@ -1,4 +1,4 @@
-"""Who gets a message about a range of events, and what it says."""
+"""The recipients and contents of the messages about a range of events."""
 
 from __future__ import annotations
 
