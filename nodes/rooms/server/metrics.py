@@ -17,10 +17,10 @@ from prometheus_client.registry import Collector
 
 from es.replication.replica import Replica
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
+from nodes.rooms.server.replica_state import rooms_machine_of
 from nodes.rooms.wire.messages import FAILED
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import NOT_ACTIVE, SERVER_STATUSES
-from projections.rooms import machine
 from projections.rooms.commands import (
     ACCEPTED,
     BUSY,
@@ -243,8 +243,7 @@ class ServerMetrics(Collector):
         primary_role = self._replica.leading
         waiting = 0 if primary_role is None else primary_role.unanswered_count
         yield GaugeMetricFamily("aulario_inflight", "Requests without an answer yet.", value=waiting)
-        application = self._replica.node.fold.machines[machine.NAME]
-        assert isinstance(application, RoomsMachine)
+        application = rooms_machine_of(self._replica)
         terms = list(application.inventory.terms.values())
         yield self._room_gauges(terms)
         yield _quota_usage_gauge(application, terms)

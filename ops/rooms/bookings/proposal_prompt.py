@@ -12,7 +12,7 @@ from nodes.transport.sockets import Context
 from ops.log.most_recent_log import query_longest_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
 from ops.rooms.bookings.request_sending import needs_operator_key
-from ops.services.server_requests import ask_primary, build_hold_request
+from ops.services.server_requests import OPERATOR, ask_primary, build_hold_request
 from ops.services.submit import FOR_WHOLE_WEEK, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
@@ -22,8 +22,6 @@ from projections.rooms.commands import Answer, Proposal
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
-
-OPERATOR = principals.principal("operator:local")
 
 
 def look_up_program_id(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
