@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -38,7 +38,7 @@ PROOFS: Final = {
     "booking_edits": Proof("python -m tests.property.bookings.edits --count", 20_000, least=11),
     "past_meetings": Proof("python -m tests.property.bookings.whole_terms --count", 10_000, least=40),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
-    "kill_primary": Proof("aulario drill kill-primary --cycles", 300),
+    "kill_primary": Proof("aulario drill kill-primary --cycles", 300, least=30),  # the README's failover time
     "kill_primary_one_round_trip": Proof("aulario drill kill-primary --one-round-trip --cycles", 100),
     "freeze": Proof("aulario drill freeze --cycles", 20),
     "partition": Proof("aulario drill partition --cycles", 20),
@@ -98,12 +98,25 @@ def _run(name: str, proof: Proof, scale: float) -> int:
     repeat_command = command if seed is None else f"{command} --seed {seed}"
     runs, failures = summary.get("runs", summary.get("cycles")), summary["failures"]
     click.echo(f"| {name} | {runs} | {len(failures)} | {summary['seconds']:.0f} s | `{repeat_command}` |")
+    if "results" in summary:
+        click.echo(f"{name}: {_drill_figures(summary)}", err=True)
     for failure in failures:
         click.echo(f"{name}: {failure}", err=True)
     skipped = summary.get("details", {}).get("skipped")
     if skipped:
         click.echo(f"{name}, skipped: {skipped}", err=True)
     return INTEGRITY if failures else REFUSED if skipped else OK
+
+
+def _drill_figures(summary: dict[str, Any]) -> str:
+    """Describe a drill's results and the pause that its clients saw."""
+    results = f"{summary['results']} results, {summary['lost']} lost, {summary['duplicates']} duplicated"
+    if "pauses" in summary:
+        pause = summary["pauses"]["primary"]
+        median_ms, max_ms = pause["median_ms"], pause["max_ms"]
+    else:
+        median_ms, max_ms = summary["first_reply_ms"], summary["first_reply_max_ms"]
+    return f"{results}; median pause {median_ms} ms, longest {max_ms} ms"
 
 
 if __name__ == "__main__":

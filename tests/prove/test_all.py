@@ -48,6 +48,19 @@ def test_each_proof_has_a_row_with_the_command_that_repeats_it(prove: Prove) -> 
     assert result.stdout.endswith("links.py 2 --seed 7` |\n")
 
 
+@pytest.mark.parametrize(
+    "pauses",
+    [
+        {"first_reply_ms": 480, "first_reply_max_ms": 610},
+        {"pauses": {"backup": {"median_ms": 5, "max_ms": 9}, "primary": {"median_ms": 480, "max_ms": 610}}},
+    ],
+)
+def test_drill_reports_its_results_and_pause(prove: Prove, pauses: dict[str, object]) -> None:
+    summary = DRILL | {"results": 900, "lost": 1, "duplicates": 0} | pauses
+    figures = "freeze: 900 results, 1 lost, 0 duplicated; median pause 480 ms, longest 610 ms"
+    assert figures in prove(freeze=(summary, INTEGRITY)).stderr
+
+
 def test_failure_sets_the_exit_status_without_stopping_other_proofs(prove: Prove) -> None:
     result = prove(power_cuts=(BAD, INTEGRITY), freeze=(DRILL, INTEGRITY), links=(GOOD, OK), sim=("no disks", REFUSED))
     assert result.exit_code == INTEGRITY
