@@ -63,8 +63,10 @@ class Checkout(NamedTuple):
 
     def start(self, *arguments: str | Path, **streams: Any) -> subprocess.Popen[bytes]:
         """Start `aulario` through the entry point of the installed command."""
-        command = [sys.executable, "-m", "aulario", *arguments]
-        return subprocess.Popen(command, cwd=self.root, env=self._environment, stdin=subprocess.DEVNULL, **streams)
+        return self.start_python("-m", "aulario", *arguments, stdin=subprocess.DEVNULL, **streams)
+
+    def start_python(self, *arguments: str | Path, **streams: Any) -> subprocess.Popen[bytes]:
+        return subprocess.Popen([sys.executable, *arguments], cwd=self.root, env=self._environment, **streams)
 
     @contextmanager
     def cluster(self, pattern: str, *options: str) -> Iterator[Path]:

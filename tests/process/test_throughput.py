@@ -42,4 +42,5 @@ def test_comparison_checks_the_real_job_on_both_systems() -> None:
         check=False,
     )
     assert process.returncode == 0, process.stderr
-    assert "arrays" in process.stdout and "TLS, prepared" in process.stdout and "Checked" in process.stdout
+    for text in ("as an import", "arrays", "TLS, prepared", "Checked"):
+        assert text in process.stdout

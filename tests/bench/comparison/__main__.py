@@ -3,7 +3,8 @@
 \b
 Examples:
   python -m tests.bench.comparison --against ../release --python /usr/bin/python3
-  python -m tests.bench.comparison --no-postgresql --workload sections --rounds 1
+  python -m tests.bench.comparison --workload sections --path direct
+  python -m tests.bench.comparison --workload sections --path faculties --no-postgresql --against ../release
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from tests.bench.checkouts import THIS, Checkout, against_option
 from tests.bench.comparison import aulario_side, postgresql_side
 from tests.bench.comparison.check import faults
 from tests.bench.comparison.report import AULARIO, BASELINE, Row, print_report, print_setup
-from tests.bench.comparison.workloads import COUNTS, SECTIONS, WORKLOADS, Measurement, Plan
+from tests.bench.comparison.workloads import COUNTS, PATHS, SECTIONS, THROUGH_FACULTIES, WORKLOADS, Measurement, Plan
 from tests.bench.postgresql import running_postgresql
 
 Turn = Callable[[Plan], Measurement]
@@ -48,6 +49,14 @@ Turn = Callable[[Plan], Measurement]
     default=WORKLOADS,
     help="sections is the real job; counts asks for seven classrooms and two labs.",
 )
+@click.option(
+    "--path",
+    "paths",
+    type=click.Choice(PATHS),
+    multiple=True,
+    default=PATHS,
+    help="direct sends sections straight to the primary, as an import does. Counts always go through faculties.",
+)
 @click.option("--postgresql/--no-postgresql", default=True, show_default=True)
 @click.option("--rounds", type=click.IntRange(1), default=5, show_default=True)
 @click.option("--requests", type=click.IntRange(1), default=10_000, show_default=True, help="Measured in each turn.")
@@ -58,6 +67,7 @@ def main(
     against: Path | None,
     python: str | None,
     workloads: Sequence[str],
+    paths: Sequence[str],
     postgresql: bool,
     rounds: int,
     requests: int,
@@ -77,10 +87,11 @@ def main(
         turns: dict[Row, Turn] = {}
         tuned = stack.enter_context(running_postgresql(postgresql_side.SETTINGS, tls=True)) if postgresql else None
         for workload in workloads:
-            turns[Row(workload, AULARIO)] = partial(aulario_side.measure, THIS, workload)
-            if against is not None:
-                baseline = Checkout(str(against), against)
-                turns[Row(workload, BASELINE)] = partial(aulario_side.measure, baseline, workload)
+            for path in paths if workload == SECTIONS else (THROUGH_FACULTIES,):
+                turns[Row(workload, AULARIO, path)] = partial(aulario_side.measure, THIS, workload, path)
+                if against is not None:
+                    baseline = Checkout(str(against), against)
+                    turns[Row(workload, BASELINE, path)] = partial(aulario_side.measure, baseline, workload, path)
             if tuned is not None:
                 turns[Row(workload, "postgresql")] = partial(postgresql_side.measure, tuned, workload)
         if tuned is not None:
@@ -100,10 +111,10 @@ def _run_rounds(turns: Mapping[Row, Turn], plan: Plan, rounds: int) -> dict[Row,
         for row in order:
             measurement = turns[row](plan)
             if row.workload == SECTIONS and (found := list(islice(faults(measurement.rooms, plan.alone.stop), 5))):
-                raise click.ClickException(f"{row.system} gave wrong answers: {'; '.join(found)}")
+                raise click.ClickException(f"{row} gave wrong answers: {'; '.join(found)}")
             measurements[row].append(measurement)
             rate = len(plan.measured) / measurement.seconds
-            click.echo(f"round {number}, {row.workload}, {row.system}: {rate:.0f} a second", err=True)
+            click.echo(f"round {number}, {row}: {rate:.0f} a second", err=True)
         order.reverse()
     return measurements
 

@@ -1,15 +1,19 @@
-"""Measure a checkout of Aulario: a new cluster from `aulario up`, loaded through its ten faculties."""
+"""Measure a checkout of Aulario: a new cluster from `aulario up`, loaded directly or through its ten faculties."""
 
 from __future__ import annotations
 
+import json
 import os
+import subprocess
 import time
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
+from uuid import uuid4
 
 import click
 import zmq
@@ -24,14 +28,16 @@ from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from ops.config.directory import config_in_force, read_process_ids
 from ops.lab.report.resource_usage import child_pids
+from ops.services.server_requests import OPERATOR, send_directory_change
 from projections.rooms.commands import ACCEPTED, DENIED
+from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.meeting_times import DAYS, format_time_of_day, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.bench.bench_cluster import PER_TERM, write_catalog
 from tests.bench.checkouts import Checkout
 from tests.bench.comparison import workloads
 from tests.bench.comparison.processor_time import own_and_children_s, tree_s, used_since
-from tests.bench.comparison.workloads import CAPACITIES, SECTIONS, Measurement, Plan
+from tests.bench.comparison.workloads import CAPACITIES, DIRECT, SECTIONS, Measurement, Plan
 
 BUILDINGS: Final = 20
 REPLY_WITHIN_S: Final = 30
@@ -49,7 +55,11 @@ class _Phase(NamedTuple):
     mode: str
 
 
-def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
+_Send = Callable[[range, int], _Phase]
+"""Sends the requests with the given numbers, with the given number in flight."""
+
+
+def measure(checkout: Checkout, workload: str, path: str, plan: Plan) -> Measurement:
     """Run one turn. Raises ClickException if a request fails."""
     with TemporaryDirectory(prefix="aulario-bench-") as scratch:
         catalog = Path(scratch, "rooms.csv")
@@ -57,17 +67,22 @@ def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
             _write_rooms(catalog)
         else:
             write_catalog(catalog)
-        with checkout.cluster(ASYNC, "--rooms", str(catalog)) as directory:
+        with checkout.cluster(ASYNC, "--rooms", str(catalog)) as directory, ExitStack() as stack:
             config, pids = config_in_force(directory), read_process_ids(directory)
             requests = [_request(config, workload, number) for number in range(plan.alone.stop)]
-            warm_up = _send(config, requests, plan.warm_up, plan.in_flight)
+            if workload == SECTIONS:
+                _set_term_dates(checkout, directory, plan.terms)
+            send: _Send = partial(_send_through_faculties, config, requests)
+            if path == DIRECT:
+                send = stack.enter_context(_import_client(checkout, directory, config, requests))
+            warm_up = send(plan.warm_up, plan.in_flight)
             before = _processor_s(pids)
-            measured = _send(config, requests, plan.measured, plan.in_flight)
+            measured = send(plan.measured, plan.in_flight)
             after = _processor_s(pids)
             _await_background_work(pids)
             after["background"] = _processor_s(pids)["background"]
             processor_s = {"client": measured.client_s, **used_since(before, after)}
-            alone = _send(config, requests, plan.alone, 1)
+            alone = send(plan.alone, 1)
     results = warm_up.results + measured.results + alone.results
     rooms = _checked_rooms(workload, results)
     return Measurement(measured.mode, measured.seconds, measured.latencies_ms, alone.latencies_ms, processor_s, rooms)
@@ -76,6 +91,18 @@ def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
 def _write_rooms(path: Path) -> None:
     rows = (f"R{room},classroom,B{room % BUILDINGS},{seats}\n" for room, seats in enumerate(CAPACITIES))
     path.write_text("id,kind,building,seats\n" + "".join(rows), encoding="utf-8")
+
+
+def _set_term_dates(checkout: Checkout, directory: Path, terms: int) -> None:
+    """Give each term sixteen weeks with two breaks, in a future year of its own."""
+    for term in range(terms):
+        year = time.gmtime().tm_year + 1 + term
+        dates = f"{year}-08-31", f"{year}-12-18"
+        breaks = "--pause", f"{year}-10-12 Holiday", "--pause", f"{year}-11-23..{year}-11-27 Recess"
+        command = "term", "dates", f"bench-{term}", *dates, *breaks, "--dir", directory
+        with checkout.start(*command, stdout=subprocess.DEVNULL) as process:
+            if process.wait() != 0:
+                raise click.ClickException(f"could not set the dates of a term in {checkout.name}")
 
 
 def _request(config: ClusterConfig, workload: str, number: int) -> RequestToSend:
@@ -112,7 +139,44 @@ def _checked_rooms(workload: str, results: Sequence[Res]) -> dict[int, int | Non
     return {}
 
 
-def _send(config: ClusterConfig, requests: Sequence[RequestToSend], numbers: range, in_flight: int) -> _Phase:
+@contextmanager
+def _import_client(
+    checkout: Checkout, directory: Path, config: ClusterConfig, requests: Sequence[RequestToSend]
+) -> Iterator[_Send]:
+    """Log the start of an import for each term, and run the checkout's own client in a process of its own."""
+    import_ids = {str(request.term): str(uuid4()) for _, request in requests}
+    faculty_ids = tuple(faculty.id for faculty in config.faculties)
+    for term, import_id in import_ids.items():
+        send_directory_change(config, ImportStarted(import_id, term, faculty_ids), OPERATOR, "start the import")
+
+    def send(numbers: range, in_flight: int) -> _Phase:
+        assert client.stdin is not None and client.stdout is not None
+        sections = []
+        for number in numbers:
+            faculty, request = requests[number]
+            assert request.fit is not None and request.term is not None
+            names = request.program, request.term, request.transaction_id, import_ids[request.term]
+            sections.append((faculty.id, *names, request.fit.seats, request.fit.hours, request.fit.group))
+        client.stdin.write(json.dumps({"sections": sections, "in_flight": in_flight}).encode() + b"\n")
+        client.stdin.flush()
+        if not (line := client.stdout.readline()):
+            raise click.ClickException(f"the client of {checkout.name} failed; see its error above")
+        phase = json.loads(line)
+        results = [
+            Res(transaction_id, status, code, classrooms=tuple(rooms))
+            for transaction_id, status, code, rooms in phase["results"]
+        ]
+        latencies_ms = [latency_us / 1_000 for latency_us in phase["latencies_us"]]
+        return _Phase(results, latencies_ms, phase["seconds"], phase["client_s"], "as an import")
+
+    script = Path(__file__).with_name("import_client.py")
+    with checkout.start_python(script, directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
+        yield send
+
+
+def _send_through_faculties(
+    config: ClusterConfig, requests: Sequence[RequestToSend], numbers: range, in_flight: int
+) -> _Phase:
     """Send the requests with these numbers. Like a pgbench client, each result releases request number + in_flight."""
     context, poller = sockets.context(), zmq.Poller()
     started_s, client_started_s = time.perf_counter(), time.process_time()

@@ -41,7 +41,7 @@ def measure(database: PostgreSQL, workload: str, plan: Plan) -> Measurement:
     if workload != SECTIONS:
         _reset(database, HOLDS_TABLE)
         return _turn(database, ONE_COMMIT, "prepared", plan, "TLS, prepared, one commit")
-    _reset(database, sections_schema(plan.alone.stop // workloads.SECTIONS_PER_TERM + 1))
+    _reset(database, sections_schema(plan.terms))
     measurement = _turn(database, _sections_script(), "prepared", plan, "TLS, prepared, one commit")
     return measurement._replace(rooms=_stored_rooms(database))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
+from itertools import product
 from pathlib import Path
 from statistics import median
 from tempfile import gettempdir
@@ -24,6 +25,11 @@ SHARES_DIFFER_MAX: Final = 0.01
 class Row(NamedTuple):
     workload: str
     system: str
+    path: str = ""
+    """Empty for PostgreSQL, which is compared with each path."""
+
+    def __str__(self) -> str:
+        return ", ".join(filter(None, self))
 
 
 Measurements = Mapping[Row, Sequence[Measurement]]
@@ -45,7 +51,11 @@ def print_report(measurements: Measurements, plan: Plan) -> None:
         times = {name: median(turn.processor_s[name] for turn in turns) for name in turns[0].processor_s}
         by_process.append(row._asdict() | {name: f"{s * 1e6 / len(plan.measured):.0f}" for name, s in times.items()})
     _print("Processor time by process, in µs per request", by_process)
-    ratios = [_ratios(row, measurements) for row in measurements if row.system != AULARIO]
+    ratios = []
+    for ours, theirs in product(measurements, repeat=2):
+        is_comparable = theirs.workload == ours.workload and theirs.path in ("", ours.path)
+        if ours.system == AULARIO and theirs.system != AULARIO and is_comparable:
+            ratios.append(_ratios(theirs._replace(path=ours.path), measurements[ours], measurements[theirs]))
     _print(f"{AULARIO} relative to each other system: median (lowest-highest)", ratios)
     shares = [_granted(turn) for row, turns in measurements.items() if row.workload == SECTIONS for turn in turns]
     if shares and max(shares) - min(shares) > SHARES_DIFFER_MAX:
@@ -67,8 +77,8 @@ def _figures(row: Row, turns: Sequence[Measurement], plan: Plan) -> dict[str, st
     }
 
 
-def _ratios(row: Row, measurements: Measurements) -> dict[str, str]:
-    rounds = list(zip(measurements[Row(row.workload, AULARIO)], measurements[row], strict=True))
+def _ratios(row: Row, our_turns: Sequence[Measurement], their_turns: Sequence[Measurement]) -> dict[str, str]:
+    rounds = list(zip(our_turns, their_turns, strict=True))
 
     def ratio(figure: Callable[[Measurement], float]) -> str:
         ratios = [figure(ours) / figure(theirs) for ours, theirs in rounds]

@@ -14,6 +14,9 @@ from projections.rooms.domain.meeting_times import DAYS
 SECTIONS, COUNTS = WORKLOADS = "sections", "counts"
 """The real job, in which each section gets the smallest free room, and requests for seven classrooms and two labs."""
 
+DIRECT, THROUGH_FACULTIES = PATHS = "direct", "faculties"
+"""How Aulario's requests reach the primary. Only sections take the direct path."""
+
 ROOMS: Final = 400
 SECTIONS_PER_TERM: Final = 5_000
 COURSES: Final = 1_000
@@ -112,6 +115,11 @@ class Plan(NamedTuple):
     def of(cls, warm_up: int, measured: int, alone: int, in_flight: int) -> Plan:
         end = warm_up + measured
         return cls(range(warm_up), range(warm_up, end), range(end, end + alone), in_flight)
+
+    @property
+    def terms(self) -> int:
+        """The number of terms that the sections fill."""
+        return (self.alone.stop - 1) // SECTIONS_PER_TERM + 1
 
 
 class Measurement(NamedTuple):
