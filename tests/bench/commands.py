@@ -25,6 +25,7 @@ from tests.bench.open_pages import own_mb
 SECTIONS: Final = 1_500
 SETTLE_S: Final = 3
 IDLE_S: Final = 10
+SNAPSHOTS_WITHIN_S: Final = 20
 FILE: Final = click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path)
 
 
@@ -39,7 +40,10 @@ def bench() -> None:
 @click.option("--sections", type=FILE, help=f"The sections of the term (default: {SECTIONS} generated ones).")
 @click.option("--rounds", default=15, show_default=True)
 def everyday(against: Path | None, rooms: Path | None, sections: Path | None, rounds: int) -> None:
-    """Time one request, `allocations` and `today`. Each checkout imports the term into a cluster of its own."""
+    """Time one request, `allocations` and `today`. Each checkout imports the term into a cluster of its own.
+
+    Timing starts once the clusters have had time to write their snapshots.
+    """
     elapsed, processor = (defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list)) for _ in range(2))
     with ExitStack() as stack:
         directories = {}
@@ -50,6 +54,7 @@ def everyday(against: Path | None, rooms: Path | None, sections: Path | None, ro
             file = sections or directory.with_name("sections.csv")
             checkout.aulario("request", "--dir", directory, "--file", file, "--add-faculties", "--yes")
             directories[checkout] = directory
+        time.sleep(SNAPSHOTS_WITHIN_S)
         for number, checkout in enumerate(alternating(against, rounds + 1)):
             request = ("request", "--faculty", "1", "Choir", "1", "0", "--seats", "10", "--group", str(number))
             hour = 13 + number % 10

@@ -88,6 +88,13 @@ class SnapshotFiles(NamedTuple):
             os.close(fd)
             partial.unlink(missing_ok=True)
 
+    def total_bytes(self) -> int:
+        """Return the size of all snapshots, or 0 if they cannot be listed."""
+        try:
+            return sum(path.stat().st_size for path in (self.data / DIRECTORY).iterdir())
+        except OSError:
+            return 0
+
     def path(self, projection: Projection) -> Path:
         """Return the path of a projection's snapshot, whether or not it exists."""
         return self.data / DIRECTORY / projection.name

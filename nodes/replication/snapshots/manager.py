@@ -1,5 +1,7 @@
 """Start a server from its newest snapshot, and schedule the writing of new ones.
 
+Snapshots are due at regular positions in the log, and sooner if the log is quiet (`early`).
+
 Each round of snapshots is written by a child process, so that its memory is released afterwards. Normally that is the
 fork that has hashed the state (`from_memory`). If it cannot, a new interpreter replays the log (`writer_process`).
 While the server is writing to its log, either uses at most a tenth of a processor.
@@ -25,7 +27,7 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import RestoreFailed, Snapshot, SnapshotUnusable
 from es.log.verify import verify_in_child
 from es.process_priority import throttle_while_written
-from es.replication.digests import SNAPSHOT_INTERVAL_US, is_snapshot_due
+from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_snapshot_due
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
@@ -34,6 +36,7 @@ from nodes.process.memory_file import memory_file
 from nodes.replication import datadir
 from nodes.replication.application import Application
 from nodes.replication.digests.hashing_process import DigestProcess
+from nodes.replication.snapshots.early import EarlySnapshotSchedule
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.replication.snapshots.from_memory import BatchBuffer, write_snapshots_from_memory
 from nodes.replication.snapshots.writer_process import SnapshotJob
@@ -60,6 +63,7 @@ class SnapshotManager:
         self._signing_seed = keys.seed
         self._snapshot_seq = 0
         """The sequence number of the newest snapshots."""
+        self._early_schedule = EarlySnapshotSchedule()
         self._log_damage: LogDamaged | None = None
         self._has_write_failed = False
         self._writer_process: subprocess.Popen[bytes] | None = None
@@ -80,6 +84,7 @@ class SnapshotManager:
             log = datadir.open_log(self._config, self._server_config, from_seq=snapshot.seq + 1)
             if snapshot.belongs_to(log):
                 self._snapshot_seq = snapshot.seq
+                self._early_schedule.snapshot_bytes = self._files().total_bytes()
                 Thread(target=self._verify_whole_log, name="log-verifier", daemon=True).start()
                 return log
             log.close()
@@ -127,7 +132,9 @@ class SnapshotManager:
         `unreleased` are the latest batches, some of which `on_committed` may not have received. Raises OSError.
         """
         is_idle = self._writer_process is None and self._forked_writer is None
-        if not (is_idle and is_snapshot_due(state.seq, self._snapshot_seq) and self._can_write_from_memory()):
+        is_due_early = self._early_schedule.is_due(state.seq, self._snapshot_seq, time.monotonic())
+        is_due = is_due_early or is_snapshot_due(state.seq, self._snapshot_seq)
+        if not (is_idle and is_due and self._can_write_from_memory()):
             return DigestProcess(state)
         self._forked_writer = DigestProcess(
             state, on_confirmed=self._make_snapshot_writer(state.seq, batch_hash, unreleased)
@@ -142,13 +149,12 @@ class SnapshotManager:
         """
         if self._log_damage is not None:
             raise self._log_damage
+        self._early_schedule.on_turn(commit_seq, time.monotonic())
         if self._forked_writer is not None:
             self._reap_forked_writer(self._forked_writer)
         elif self._writer_process is not None:
             self._reap_writer_process(self._writer_process)
-        elif self._keys.seed != self._signing_seed or (
-            is_snapshot_due(commit_seq, self._snapshot_seq) and not self._awaits_digest()
-        ):
+        elif self._keys.seed != self._signing_seed or self._is_due_from_log(commit_seq):
             self._advance_to(commit_seq)
             self._signing_seed = self._keys.seed
             self._writer_process = self._start_writer_process()
@@ -174,6 +180,16 @@ class SnapshotManager:
             and self._batch_buffer.continues_from(self._snapshot_seq)
         )
 
+    def _is_due_from_log(self, commit_seq: int) -> bool:
+        if is_snapshot_due(commit_seq, self._snapshot_seq):
+            return not self._awaits_digest()
+        if self._has_write_failed:
+            return False  # a lasting failure, such as a full disk, would log a warning after every pause
+        # Early snapshots wait for the regular digest point, whose fork writes them at a fraction of the cost. There is
+        # no such fork if the state was hashed just before the log became quiet.
+        digest_within_s = digest_interval_us(commit_seq) / 1e6 if self._can_write_from_memory() else 0.0
+        return self._early_schedule.is_due(commit_seq, self._snapshot_seq, time.monotonic(), digest_within_s)
+
     def _awaits_digest(self) -> bool:
         if self._log_fallback_at_s is None:
             self._log_fallback_at_s = time.monotonic() + DIGEST_WITHIN_S
@@ -198,7 +214,7 @@ class SnapshotManager:
         self._forked_writer = None
         if status == 0:
             self._advance_to(fork.seq)
-            self._log_recovery()
+            self._on_written()
         else:
             logger().info(FROM_THE_LOG, why=fork.failure())
             self._log_fallback_at_s = time.monotonic()
@@ -220,9 +236,10 @@ class SnapshotManager:
             self._has_write_failed = True
             logger().warning("no snapshot was written", status=status)
         else:
-            self._log_recovery()
+            self._on_written()
 
-    def _log_recovery(self) -> None:
+    def _on_written(self) -> None:
+        self._early_schedule.snapshot_bytes = self._files().total_bytes()
         if self._has_write_failed:
             self._has_write_failed = False
             logger().info("snapshots are being written again")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing
+from contextlib import closing, contextmanager
 
 import pytest
 
@@ -45,14 +45,17 @@ class Timestamps:
 
 
 class Server:
-    """A snapshot manager beside a log of CREDITS batches, with a snapshot due every ten events."""
+    """A snapshot manager beside a log of CREDITS batches."""
 
     def __init__(self, config, log):
-        self.log, self.batches = log, list(log.batches())
+        self.config, self.log, self.batches = config, log, list(log.batches())
         self.keys = SigningKeys(config.keys, "a")
         self.files = SnapshotFiles(config.server("a").data, self.keys.public_keys_of("a"))
+        self.snapshots = self.new_manager()
+
+    def new_manager(self):
         application = APPLICATION._replace(read_models=[Timestamps()])
-        self.snapshots = SnapshotManager(config, config.server("a"), application, self.keys)
+        return SnapshotManager(self.config, self.config.server("a"), application, self.keys)
 
     def fork_at(self, seq):
         state = Fold([Ledger()])
@@ -77,16 +80,22 @@ class Server:
         self.assert_snapshots_equal_a_replay_to(COMMITTED)
 
 
-@pytest.fixture
-def server(tmp_path, monkeypatch):
-    monkeypatch.setattr(digests, "SNAPSHOT_EVENTS", 10)
-    config = single_host_config(tmp_path, cluster_id="campus", faculties=0)
+@contextmanager
+def open_server(directory):
+    config = single_host_config(directory, cluster_id="campus", faculties=0)
     create_keys(config.keys, "a", "b")
     write_log(config.server("a").data)
     with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:
         server = Server(config, log)
         with closing(server.snapshots):
             yield server
+
+
+@pytest.fixture
+def server(tmp_path, monkeypatch):
+    monkeypatch.setattr(digests, "SNAPSHOT_EVENTS", 10)
+    with open_server(tmp_path) as server:
+        yield server
 
 
 @pytest.mark.slow
