@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import resource
 import subprocess
 import time
@@ -65,6 +66,33 @@ def everyday(against: Path | None, rooms: Path | None, sections: Path | None, ro
     for name in elapsed:
         _print_medians(f"{name}, elapsed", elapsed[name])
         _print_medians(f"{name}, processor time", processor[name])
+
+
+@bench.command("import")
+@click.argument("rooms", type=FILE)
+@click.argument("sections", type=FILE)
+@against_option
+@click.option("--rounds", default=7, show_default=True)
+def import_term(rooms: Path, sections: Path, against: Path | None, rounds: int) -> None:
+    """Time the whole import of the list SECTIONS into a new cluster with ROOMS, and count the sections placed."""
+    elapsed, processor = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
+    placed = defaultdict[str, set[int]](set)
+    for checkout in alternating(against, rounds + 1):
+        # Releases without `aulario import` have the same function as an option of `request`.
+        has_import = "aulario import" in " ".join(checkout.aulario("request", "--help").split())
+        command = ("import",) if has_import else ("request", "--file")
+        with checkout.cluster("async", "--rooms", str(rooms)) as directory:
+            start_s, start_processor_s = time.monotonic(), _children_processor_s()
+            checkout.aulario(*command, sections, "--dir", directory, "--add-faculties", "--yes")
+            elapsed[checkout.name].append(time.monotonic() - start_s)
+            processor[checkout.name].append(_children_processor_s() - start_processor_s)
+            log = checkout.aulario("log", "export", directory / "server-a", "-o", "json")
+        event_types = [json.loads(line)["type"] for line in log.splitlines()]
+        placed[checkout.name].add(event_types.count("Confirmed"))
+    _print_medians("import, elapsed", elapsed)
+    _print_medians("import, processor time without the cluster's", processor)
+    for name, counts in placed.items():
+        click.echo(f"sections placed by {name}: {' or '.join(map(str, sorted(counts)))}")
 
 
 @bench.command()
