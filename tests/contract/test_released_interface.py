@@ -1,7 +1,7 @@
-"""Every released name still exists, and still accepts its released arguments.
+"""Every released name, signature, command and route still exists.
 
-`released/` lists the public names of each release, with the signatures of those that can be called. A release adds a
-file and changes none.
+`released/` has a file with the new names and signatures of each release, and lists of tuples, commands and routes.
+A release adds lines with `tests.contract.public_interface`, and changes none.
 """
 
 from __future__ import annotations
@@ -14,22 +14,20 @@ from pkgutil import resolve_name
 
 import pytest
 
-RELEASES = ("earlier", "fdc11670")
+from tests.contract.public_interface import commands, read_released, routes
 
-
-def _read_lines(name: str) -> list[str]:
-    return (Path(__file__).with_name("released") / f"{name}.txt").read_text(encoding="utf-8").splitlines()
+RELEASES = ("earlier", "fdc11670", "a17b8bdb")
 
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_released_names_still_exist(release: str) -> None:
-    paths = [line.partition("(")[0] for line in _read_lines(release)]
+    paths = [line.partition("(")[0] for line in read_released(release)]
     assert [path for path in paths if not _exists(path)] == []
 
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_released_signatures_are_still_accepted(release: str) -> None:
-    signatures = [line for line in _read_lines(release) if "(" in line]
+    signatures = [line for line in read_released(release) if "(" in line]
     assert [line for line in signatures if not _accepts_released_arguments(line)] == []
 
 
@@ -81,6 +79,14 @@ def _accepts_released_arguments(line: str) -> bool:
 
 def test_released_tuples_keep_their_length() -> None:
     """Callers unpack these tuples, so their lengths must match `tuple_lengths.txt`. See `added_fields`."""
-    lines = _read_lines("tuple_lengths")
+    lines = read_released("tuple_lengths")
     released = {path: int(length) for path, length in map(str.split, lines)}
     assert {path: len(resolve_name(path)(*range(length))) for path, length in released.items()} == released
+
+
+def test_released_commands_keep_their_arguments_and_options() -> None:
+    assert set(read_released("commands")) - set(commands()) == set()
+
+
+def test_released_routes_are_still_served(tmp_path: Path) -> None:
+    assert set(read_released("routes")) - set(routes(tmp_path)) == set()
