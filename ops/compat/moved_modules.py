@@ -33,6 +33,8 @@ MOVED: Final = {
     "ops.cluster.reference": "ops.config.sample_faculties",
     "ops.cluster.running": "ops.cluster.launcher",
     "ops.cluster.sample_faculties": "ops.config.sample_faculties",
+    "ops.cluster.status_advice": "ops.cluster.diagnosis.replication_causes",
+    "ops.cluster.status_machines": "ops.cluster.status_polling",
     "ops.cluster.this_machine": "ops.config.local_servers",
     "ops.cluster.units": "ops.cluster.systemd_units",
     "ops.cluster.up": "ops.launch.up",
@@ -377,5 +379,6 @@ MOVED: Final = {
 }
 
 SPLIT: Final = {
+    "ops.cluster.status_machines": ("ops.cluster.diagnosis.cause",),
     "ops.rooms.use": ("ops.services.export_rows",),
 }
