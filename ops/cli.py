@@ -121,9 +121,9 @@ class _RootCommandGroup(LazyGroup):
 
 def _print_version(context: click.Context, _: click.Parameter, is_requested: bool) -> None:
     if is_requested:
-        from nodes.process.version import version
+        from nodes.process.version import describe_version, version
 
-        click.echo(f"aulario {version()}")
+        click.echo(f"aulario {describe_version(version())}")
         context.exit()
 
 

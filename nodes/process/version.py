@@ -1,4 +1,4 @@
-"""Aulario's version: `0.3.0` for the commit tagged `v0.3.0`, and `0.3.0+DATE.TIME` for any other commit.
+"""Aulario's version: `0.4.0` for the commit tagged `v0.4.0`, and `0.4.0+DATE.TIME` for any other commit.
 
 The suffix lets `aulario status` tell two builds apart, and makes pip install a later commit as an upgrade.
 
@@ -14,7 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Final
 
-RELEASE: Final = "0.3.0"
+RELEASE: Final = "0.4.0"
 _HOME: Final = Path(__file__).parents[2]
 
 
@@ -24,8 +24,16 @@ def version() -> str:
     return version_of(_HOME) if (_HOME / "pyproject.toml").exists() else metadata.version("aulario")
 
 
+def describe_version(package_version: str) -> str:
+    """Format a version for people, such as `0.4.0 (build 20261229.42515)`."""
+    release, _, build = package_version.partition("+")
+    return f"{release} (build {build})" if build else release
+
+
 def version_of(folder: Path) -> str:
     """Return the version of a checkout. Without git history, use the newest source file's modification time."""
+    if (folder / "PKG-INFO").exists():  # a source distribution, whose files all have the same fixed time
+        return metadata.PathDistribution(folder).version
     if f"v{RELEASE}" in _git_output(folder, "tag", "--points-at", "HEAD").split():
         return RELEASE
     commit_time = _git_output(folder, "log", "-1", "--no-show-signature", "--format=%ct")

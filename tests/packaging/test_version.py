@@ -10,7 +10,7 @@ from pathlib import Path
 
 from packaging.version import Version
 
-from nodes.process.version import version, version_of
+from nodes.process.version import RELEASE, describe_version, version, version_of
 from tests.packaging.environments import REPOSITORY, Environment
 
 
@@ -30,7 +30,7 @@ def test_version_increases_with_each_commit_even_in_a_shallow_clone(tmp_path: Pa
         git(folder, "commit", "--allow-empty", "--message", "x", second=second)
         versions.append(Version(version_of(folder)))
     assert versions == sorted(set(versions))
-    assert str(versions[-1]) == "0.3.0+20261130.190002"
+    assert str(versions[-1]) == f"{RELEASE}+20261130.190002"
     git(tmp_path, "clone", "--depth", "1", folder.as_uri(), "clone")
     assert version_of(tmp_path / "clone") == str(versions[-1])
 
@@ -38,10 +38,10 @@ def test_version_increases_with_each_commit_even_in_a_shallow_clone(tmp_path: Pa
 def test_only_the_tagged_commit_has_the_plain_version_and_later_commits_upgrade_it(tmp_path: Path) -> None:
     git(tmp_path, "init")
     git(tmp_path, "commit", "--allow-empty", "--message", "x")
-    git(tmp_path, "tag", "v0.3.0")
-    assert version_of(tmp_path) == "0.3.0"
+    git(tmp_path, "tag", f"v{RELEASE}")
+    assert version_of(tmp_path) == RELEASE
     git(tmp_path, "commit", "--allow-empty", "--message", "y", second=1)
-    assert Version(version_of(tmp_path)) > Version("0.3.0")
+    assert Version(version_of(tmp_path)) > Version(RELEASE)
 
 
 def test_version_without_git_history_comes_from_the_newest_file_mtime(tmp_path: Path) -> None:
@@ -49,12 +49,17 @@ def test_version_without_git_history_comes_from_the_newest_file_mtime(tmp_path: 
     for name, at in (("old.py", 1_790_000_000), ("new.py", 1_796_000_000)):
         (tmp_path / "es" / name).touch()
         os.utime(tmp_path / "es" / name, (at, at))
-    assert version_of(tmp_path) == "0.3.0+20261130.5320"
+    assert version_of(tmp_path) == f"{RELEASE}+20261130.5320"
+
+
+def test_version_for_people_has_the_build_in_parentheses() -> None:
+    assert describe_version("0.4.0+20261229.42515") == "0.4.0 (build 20261229.42515)"
+    assert describe_version("0.4.0") == "0.4.0"
 
 
 def test_installed_command_reports_the_version_of_its_wheel(wheel: Path, from_wheel: Environment) -> None:
     assert wheel.name.split("-")[1] == version()
-    assert from_wheel.run("aulario", "--version").stdout == f"aulario {version()}\n"
+    assert from_wheel.run("aulario", "--version").stdout == f"aulario {describe_version(version())}\n"
 
 
 def test_a_wheel_of_a_source_archive_has_the_version_of_the_archive(tmp_path: Path) -> None:
@@ -68,4 +73,5 @@ def test_a_wheel_of_a_source_archive_has_the_version_of_the_archive(tmp_path: Pa
     with tarfile.open(archive) as files:
         files.extractall(tmp_path, filter="data")
     folder = tmp_path / archive.name.removesuffix(".tar.gz")
+    assert version_of(folder) == version()
     assert build("wheel", folder).name.startswith(f"aulario-{version()}-")
