@@ -30,12 +30,14 @@ class BackupRole:
         heard_us: When the primary's last heartbeat arrived, in µs since boot.
         level_us: When this node was last caught up with the primary, in µs since boot.
         is_left: Whether the primary has stepped down in a handover (R11).
+        is_idle: Whether the primary's last heartbeat showed an idle cluster, so that it may omit the next (R9).
     """
 
     def __init__(self, node: DataNode, now_us: int) -> None:
         self.node = node
         self.heard_us = now_us
         self.is_left = False
+        self.is_idle = False
         self.matched: LogHead | None = None
         self.primary_head_seq = 0
         self.level_us = now_us
@@ -139,6 +141,7 @@ class BackupRole:
             return
         self._beacon_sent_us = beacon.sent_us
         self.heard_us = now_us
+        self.is_idle = node.is_idle_at(beacon)
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
         self.primary_head_seq = beacon.head_seq
         head = node.chain.head

@@ -17,6 +17,7 @@ from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
 from es.replication.messages import (
+    Beacon,
     CompareAndSwap,
     Member,
     Message,
@@ -236,6 +237,12 @@ class DataNode:
         """
         if not self._pending_writes and now_us - self._last_write_us >= self.timing.beacon_us:
             self.save_commit(now_us)
+
+    def is_idle_at(self, beacon: Beacon) -> bool:
+        """Return whether this node's whole log had committed when `beacon` was sent, and had long been unchanged."""
+        head = self.chain.head
+        is_committed = beacon.commit_seq == beacon.head_seq == head.seq
+        return is_committed and self.timing.is_idle_after(beacon.ts_us - head.ts_us)
 
     # -- configuration
 

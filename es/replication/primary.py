@@ -126,6 +126,7 @@ class PrimaryRole:
         self._timeouts_start_us = now.boot_us
         self._swap_sent_us = LONG_AGO_US
         self._next_beacon_us = now.boot_us
+        self._last_beacon: Beacon | None = None
         self._last_extension_at_us = now.boot_us
         self._last_tick_us = now.boot_us
         self._pending_extension_us = 0
@@ -629,7 +630,31 @@ class PrimaryRole:
             return
         head = node.chain.head
         ts_us = self._log_time_us(now)
-        node.out.append(EmitBeacon(Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)))
+        self._last_beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)
+        node.out.append(EmitBeacon(self._last_beacon))
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the last beacon showed the backups an idle cluster, and nothing has happened since."""
+        beacon = self._last_beacon
+        return beacon is not None and self._is_drained and not self.leaves and self.node.is_idle_at(beacon)
+
+    def skip_beacon_if_idle(self, now: ClockReading) -> None:
+        """Omit the beacon that is due, if the cluster is idle. Call this after sending the witness a heartbeat.
+
+        A takeover needs silence at both the backup and the witness, so either message postpones it equally (R9).
+        """
+        node, beacon = self.node, self._last_beacon
+        if beacon is None or now.boot_us < self._next_beacon_us or not self.is_idle:
+            return
+        # After a skipped beacon or a pause, the read lease needs this beacon (R7).
+        if now.boot_us - beacon.sent_us > node.timing.beacon_us * 3 // 2:
+            return
+        for member in (self.required_members | self.peers.keys()) - {node.me}:
+            if member not in self.peers or self.peers[member].beacon_us != beacon.sent_us:
+                return
+        self._next_beacon_us = now.next_multiple_us(node.timing.beacon_us)
+        self._timeouts_start_us = now.boot_us  # the backups have nothing to acknowledge (R3)
 
     def _is_expiry_due(self, now: ClockReading) -> bool:
         deadline = self._application_runner.next_deadline(now.boot_us)

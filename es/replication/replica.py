@@ -63,6 +63,8 @@ SECOND_REGISTER: Final = (
 WITNESS_SILENT: Final = "the witness is unreachable, so no server can become primary; restart the witness"
 COPY_MISSING: Final = "requests cannot commit: server {nodes} and the witness are unreachable; restart either of them"
 
+QUICK_PREVOTES_PER_BEACON: Final = 10
+
 
 class PromotionAttempt(NamedTuple):
     """A node's latest attempt to become primary (R5).
@@ -99,6 +101,7 @@ class Replica:
         self.failure: Exception | None = None
         """The exception that `submit` raised, if any. The state is then unknown, so the process must stop."""
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
+        self._heartbeat_sent_us = LONG_AGO_US
         self._unanswered_heartbeats = 0
         self._has_queried_witness = False
         self._was_challenged = False
@@ -323,7 +326,7 @@ class Replica:
         if self.role is Role.HALTED:
             return []
         now_us = now.boot_us
-        self._next_tick_us = now_us + self.node.timing.beacon_us
+        self._next_tick_us = now_us + self._tick_interval_us(now_us)
         self._send_heartbeat_if_due(now)
         try:
             if self._is_preparing_to_lead:
@@ -338,6 +341,19 @@ class Replica:
         except UnknownEvent as error:
             self._halt_on_error(error)
         return self._take_effects()
+
+    def _tick_interval_us(self, now_us: int) -> int:
+        """Return the time between a backup's ticks, and so between its pre-votes.
+
+        The witness may have heard from an idle primary one beacon interval after the backup did (R9), and refuses
+        pre-votes for that much longer. They are repeated quickly meanwhile, so that the failover is not delayed.
+        """
+        timing, backup_role = self.node.timing, self.following
+        if backup_role is not None and backup_role.is_idle:
+            overdue_us = now_us - backup_role.heard_us - timing.grace_us
+            if 0 <= overdue_us < 2 * timing.beacon_us:
+                return timing.beacon_us // QUICK_PREVOTES_PER_BEACON
+        return timing.beacon_us
 
     # -- messages
 
@@ -456,7 +472,8 @@ class Replica:
             backup_role.on_beacon(beacon, now.boot_us)
             backup_role.tick(now.boot_us)
             self._send_heartbeat_if_due(now)
-            self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
+            # The next beacon normally comes first. An idle primary sends only every second one.
+            self._next_tick_us = now.boot_us + (3 if backup_role.is_idle else 2) * node.timing.beacon_us
 
     def _trusts_unconfirmed_epoch(self, sender: str, now: ClockReading) -> bool:
         """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
@@ -559,9 +576,21 @@ class Replica:
             return
         self._next_heartbeat_us = now.boot_us + timing.heartbeat_us - timing.beacon_us // 2
         self._has_queried_witness = False
-        if not self._awaits_successor(now):
-            self._unanswered_heartbeats += 1
-            self._send_heartbeat(now)
+        if self._awaits_successor(now) or self._may_skip_heartbeat(now.boot_us):
+            return
+        if self.leading is not None and not self._unanswered_heartbeats:
+            self.leading.skip_beacon_if_idle(now)
+        self._heartbeat_sent_us = now.boot_us
+        self._unanswered_heartbeats += 1
+        self._send_heartbeat(now)
+
+    def _may_skip_heartbeat(self, now_us: int) -> bool:
+        """Return whether this is a backup in an idle cluster, and has just heard from the primary and the witness."""
+        backup_role = self.following
+        if backup_role is None or not backup_role.is_idle or self._unanswered_heartbeats:
+            return False
+        is_beacon_fresh = now_us - backup_role.heard_us < self.node.timing.beacon_us
+        return is_beacon_fresh and now_us - self._heartbeat_sent_us < self.node.timing.grace_us * 3 // 4
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
@@ -662,7 +691,7 @@ class Replica:
             self._send_prevote(now_us)
 
     def _send_prevote(self, now_us: int) -> None:
-        if now_us - self._prevote_sent_us >= self.node.timing.beacon_us:
+        if now_us - self._prevote_sent_us >= self._tick_interval_us(now_us):
             self._prevote_sent_us = now_us
             self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 

@@ -31,6 +31,9 @@ ORDERS = (
 )
 """The constraints that every timing configuration must satisfy, in any unit."""
 
+IDLE_AFTER_US = 2_000_000
+"""A cluster is idle once its last batch is this old and has committed."""
+
 
 @dataclass(slots=True, frozen=True)
 class Timing:
@@ -63,6 +66,14 @@ class Timing:
         failover timeout (`grace_us`) it equals `beacon_us`, so that a few lost heartbeats do not look like a failure.
         """
         return self.beacon_us if 8 * self.beacon_us > self.grace_us else 2 * self.beacon_us
+
+    def is_idle_after(self, unchanged_us: int) -> bool:
+        """Return whether a cluster whose log has not changed for `unchanged_us` may send fewer messages (R9).
+
+        It never may if the timeouts are so short that they would not outlast a lost beacon at half the usual rate.
+        """
+        has_margin = self.heartbeat_us > self.beacon_us and 3 * self.heartbeat_us <= min(self.lease_us, self.shrink_us)
+        return has_margin and unchanged_us >= IDLE_AFTER_US
 
 
 def _format_interval(interval: str, value_us: int) -> str:

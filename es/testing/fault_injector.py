@@ -50,6 +50,9 @@ NEEDED_AFTER_US = 1_500_000
 AFTERMATH_US = 1_000_000
 """A fault that starts within this time after another has ended still counts as a pair with it."""
 
+IDLE_KINDS = ("crash", "pause", "pause in a turn", "cut", "one-way cut", "isolate", "witness pause")
+"""The faults that need no request to take effect."""
+
 
 class FaultInjector:
     """Inject random faults from a profile, less often after each `CALMING_US`.
@@ -145,6 +148,11 @@ class FaultInjector:
             self.cluster.add_trace_line(f"that was fault {self._fault_number}: {kind}")
             self.struck.append(self._fault_number)
             self._count_fault(kind, effect_us)
+
+    def inject_into_idle_cluster(self) -> int:
+        """Inject one of `IDLE_KINDS`, which is neither numbered nor counted, and return its duration in µs."""
+        self._fault_random = random.Random(f"idle fault {self.cluster.seed}")
+        return self._injectors_by_kind[self._fault_random.choice(IDLE_KINDS)]() or 0
 
     def _count_fault(self, kind: str, effect_us: int) -> None:
         now_us = self.cluster.now_us

@@ -1,4 +1,4 @@
-"""Run one seeded schedule: apply load under faults, heal the cluster, let it settle and check all invariants."""
+"""Run one seeded schedule: apply load under faults, heal the cluster, disturb it while idle, check all invariants."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from es.machine import Machine
-from es.replication.timing import Timing
+from es.replication.timing import IDLE_AFTER_US, Timing
 from es.testing.cluster import Workload
 from es.testing.fault_coverage import CoverageCluster, FaultCoverage
 from es.testing.fault_injector import CALMING_US, FaultInjector
@@ -77,11 +77,28 @@ def run(
     _heal(cluster)
     load.stop()
     cluster.run_until(lambda: load.idle() and cluster.is_settled(), FINISHING_US, "an idle cluster with equal logs")
-    replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
-    cluster.checker.on_end(cluster.logs(), replicas)
+    _check_logs(cluster)
     load.check(cluster)
+    _disturb_idle_cluster(cluster, injector)
     coverage = FaultCoverage(cluster.transitions, injector.faults, injector.pairs)
     return ScheduleResult(seed, commands, injector.faults.total(), cluster.counts, coverage)
+
+
+def _check_logs(cluster: FaultyCluster) -> None:
+    replicas = {name: node.replica for name, node in cluster.nodes.items() if node.replica is not None}
+    cluster.checker.on_end(cluster.logs(), replicas)
+
+
+def _disturb_idle_cluster(cluster: FaultyCluster, injector: FaultInjector) -> None:
+    """Wait until the cluster sends fewer messages (R9), then inject one more fault while a client reads."""
+    cluster.run_for(IDLE_AFTER_US + cluster.random_between(cluster.timing.grace_us, 2 * cluster.timing.grace_us))
+    primaries = cluster.serving_primaries()
+    fault_us = injector.inject_into_idle_cluster()
+    for name in primaries:
+        cluster.allow_only_readers(name, fault_us + cluster.timing.lease_us)
+    cluster.run_for(fault_us + cluster.timing.lease_us)
+    cluster.run_until(cluster.is_settled, HEALING_US, "recovery from a fault of the idle cluster")
+    _check_logs(cluster)
 
 
 def _heal(cluster: FaultyCluster) -> None:
