@@ -14,9 +14,9 @@ from pkgutil import resolve_name
 
 import pytest
 
-from tests.contract.public_interface import commands, read_released, routes
+from tests.contract.public_interface import RELEASED, commands, read_released, routes
 
-RELEASES = ("earlier", "fdc11670", "a17b8bdb")
+RELEASES = sorted({file.stem for file in RELEASED.glob("*.txt")} - {"tuple_lengths", "commands", "routes"})
 
 
 @pytest.mark.parametrize("release", RELEASES)
